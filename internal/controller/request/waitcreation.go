@@ -93,28 +93,56 @@ func (c pendingWork) creationOutcome(w *model.World) []v1.ApiCallRc {
 		return out
 	}
 	out = append(out, unusableOutcomes(w, c.devices)...)
-	if v1.HasError(out) || !c.isCreating(w) {
+	isKept := func(ref replicaRef) bool { return !isDeleted(w, ref) }
+	switch {
+	case v1.HasError(out):
 		return out
+	case !slices.ContainsFunc(c.created(), isKept):
+		return append(out, deletedOutcome(c.created()[0].definition))
+	case c.isCreating(w):
+		return append(out, unfinishedOutcome(w, c.created()))
 	}
-	name := c.created()[0].definition
+	return out
+}
+
+func deletedOutcome(name string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.FailNotFoundResource,
+		Message:    "The new device of resource '" + name + "' does not exist.",
+		Cause:      "it was deleted in the meantime",
+		Correction: "Create it again if you still need it.", ObjRefs: map[string]string{"RscDfn": name}}
+}
+
+func unfinishedOutcome(w *model.World, created []replicaRef) v1.ApiCallRc {
+	name := created[0].definition
 	rc := v1.ApiCallRc{RetCode: v1.FailInvalidResourceState,
 		Message:    "The new device of resource '" + name + "' cannot be written yet.",
 		Cause:      "the nodes have not created it in time",
 		Details:    "The change is saved, and continues in the background.",
 		Correction: "See 'explain resource " + name + "'.", ObjRefs: map[string]string{"RscDfn": name}}
-	if offline := replica.OfflineDiskfulNodes(w, name); len(offline) > 0 {
+	var offline []string
+	for _, ref := range created {
+		if !w.Online(ref.node) && !slices.Contains(offline, ref.node) {
+			offline = append(offline, ref.node)
+		}
+	}
+	if len(offline) > 0 {
 		rc.Correction = "Bring " + describe.NodeNames(offline) + " back online."
 	}
-	return append(out, rc)
+	return rc
+}
+
+func isDeleted(w *model.World, ref replicaRef) bool {
+	r, exists := w.Resources.Get(ref.definition, ref.node)
+	return !exists || r.Deleting != nil
 }
 
 // isCreating reports whether the nodes are still working on a creation that has no usable device yet. A node that has
 // since lost its connection counts as working, because an overloaded one returns within seconds.
 func (c pendingWork) isCreating(w *model.World) (isCreating bool) {
 	for _, ref := range slices.Concat(c.devices, c.newDisks) {
-		r, exists := w.Resources.Get(ref.definition, ref.node)
+		r, _ := w.Resources.Get(ref.definition, ref.node)
 		switch {
-		case !exists, slices.Contains(c.offline, ref.node):
+		case isDeleted(w, ref), slices.Contains(c.offline, ref.node):
 			continue
 		case !w.Online(ref.node), isWorking(w, ref), progressOf(w, ref) == model.ProgressWorking:
 			isCreating = true

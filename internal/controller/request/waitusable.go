@@ -44,9 +44,11 @@ func (s *Service) awaitPeers(ctx context.Context, devices []replicaRef) {
 	awaitNone(quorumTimeout, awaitsPeers)
 }
 
-// awaitsPeers reports whether a replica is unusable although the nodes of all disks are online.
+// awaitsPeers reports whether a replica is unusable although it has an active disk to connect to, and the nodes of all
+// disks are online.
 func awaitsPeers(w *model.World, r *model.Resource) bool {
-	return replica.UnusableReason(w, r) != "" && len(replica.OfflineDiskfulNodes(w, r.Definition)) == 0
+	return replica.UnusableReason(w, r) != "" && len(replica.OfflineDiskfulNodes(w, r.Definition)) == 0 &&
+		slices.ContainsFunc(replica.Replicas(w, r.Definition), replica.HasActiveDisk)
 }
 
 // unusableOutcomes describes the devices that cannot be opened for writing. They are errors unless the resource is
@@ -78,11 +80,18 @@ func runningReplicas(w *model.World, refs []replicaRef) (out []*model.Resource) 
 		r, exists := w.Resources.Get(ref.definition, ref.node)
 		st, isKnown := w.ResourceStatus.Get(ref.definition, ref.node)
 		isRunning := isKnown && st.Progress != model.ProgressFailed && w.Online(ref.node)
-		if exists && isRunning && slices.ContainsFunc(replica.Replicas(w, ref.definition), replica.HasActiveDisk) {
+		if exists && r.Deleting == nil && isRunning && len(disksOf(w, ref.definition)) > 0 {
 			out = append(out, r)
 		}
 	}
 	return out
+}
+
+// disksOf returns the diskful replicas of a resource, including the deactivated ones.
+func disksOf(w *model.World, definition string) []*model.Resource {
+	return slices.DeleteFunc(replica.Replicas(w, definition), func(r *model.Resource) bool {
+		return r.Diskless != model.Diskful || r.Deleting != nil
+	})
 }
 
 func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCallRc {
@@ -94,6 +103,11 @@ func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCal
 	if desired.HasWithheldVolume(w, r) {
 		rc.Message = "The new volume of " + describe.ResourceName(r.Definition, r.Node) + " cannot be written yet."
 		rc.Details += " Do not repeat the command."
+	}
+	disks := disksOf(w, r.Definition)
+	if i := slices.IndexFunc(disks, func(disk *model.Resource) bool { return disk.Inactive }); i >= 0 {
+		rc.Correction = "Activate the deactivated replicas, starting with 'resource activate " + disks[i].Node + " " +
+			r.Definition + "'."
 	}
 	if offline := replica.OfflineDiskfulNodes(w, r.Definition); len(offline) > 0 {
 		rc.Correction = "Bring " + describe.NodeNames(offline) + " back online."

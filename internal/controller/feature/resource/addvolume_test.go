@@ -151,8 +151,8 @@ func TestVolumeAddedWhileInactive(t *testing.T) {
 			c.Must("POST", "/v1/resource-definitions/data/resources/"+n+"/deactivate", nil)
 		}
 		start := time.Now()
-		c.Must("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{
-			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{
+			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}, "cannot be written yet")
 		if elapsed := time.Since(start); elapsed > 10*time.Second {
 			t.Errorf("the request waited %s for inactive replicas", elapsed)
 		}

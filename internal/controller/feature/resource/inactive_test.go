@@ -54,7 +54,8 @@ func TestDisklessSizeUnknownUntilDiskIsActive(t *testing.T) {
 		c.Spawn("one", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate"})
 		c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate", nil)
-		c.Must("POST", "/v1/resource-definitions/data/resources/n2/make-available", v1.ResourceMakeAvailable{})
+		c.ExpectActionableError("POST", "/v1/resource-definitions/data/resources/n2/make-available", nil,
+			"cannot be written yet")
 		n2 := c.Node("n2")
 		if got := n2.Machine.DeviceSize(clustertest.DRBDDevice); got != 0 {
 			t.Errorf("device size before any peer has reported it = %d, want 0", got)
