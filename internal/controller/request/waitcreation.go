@@ -89,6 +89,12 @@ func (s *Service) awaitFirstDevice(ctx context.Context, c pendingWork, deadline 
 // creationOutcome decides whether a creation has succeeded.
 func (c pendingWork) creationOutcome(w *model.World) []v1.ApiCallRc {
 	out := c.outcome(w, true)
+	for _, ref := range c.devices {
+		// A repeated request changes nothing, so its replica is not among the awaited ones.
+		if !slices.Contains(c.replicas, ref) && hasFailedWithoutDevice(w, ref) {
+			out = append(out, replicaOutcome(w, ref, true))
+		}
+	}
 	if v1.HasError(out) {
 		return out
 	}
@@ -129,6 +135,12 @@ func unfinishedOutcome(w *model.World, created []replicaRef) v1.ApiCallRc {
 		rc.Correction = "Bring " + describe.NodeNames(offline) + " back online."
 	}
 	return rc
+}
+
+func hasFailedWithoutDevice(w *model.World, ref replicaRef) bool {
+	st, isKnown := w.ResourceStatus.Get(ref.definition, ref.node)
+	hasDevice := func(v model.VolumeStatus) bool { return v.DevicePath != "" }
+	return isKnown && st.Progress == model.ProgressFailed && !slices.ContainsFunc(st.Volumes, hasDevice)
 }
 
 func isDeleted(w *model.World, ref replicaRef) bool {

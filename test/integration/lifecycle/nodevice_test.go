@@ -1,12 +1,14 @@
 package lifecycle_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const dataPath = "/v1/resource-definitions/data"
@@ -68,5 +70,31 @@ func TestFailedCreationNamesTheOfflineClient(t *testing.T) {
 		c.Node("n3").Stop()
 		time.Sleep(time.Minute) // simulated time
 		c.ExpectActionableError("POST", dataPath+"/resources/n3/make-available", nil, "Bring node 'n3' back online")
+	})
+}
+
+// Drivers repeat a request that has failed.
+func TestRepeatedMakeAvailableFailsWithoutADevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		c.Spawn("three", "data")
+		c.AddNode("n4", 1<<20)
+		c.Register("n4")
+		c.Node("n4").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if slices.Contains(p.Cmd.Argv, "adjust") {
+				return simhost.Fault{Kind: simhost.Fail, Stderr: "out of memory"}
+			}
+			return simhost.Fault{}
+		}))
+		const makeAvailable = dataPath + "/resources/n4/make-available"
+		for range 2 {
+			c.ExpectActionableError("POST", makeAvailable, nil, "out of memory")
+		}
+
+		c.Node("n4").Machine.SetFaults(nil)
+		time.Sleep(10 * time.Minute) // simulated time
+		c.Must("POST", makeAvailable, nil)
+		c.WriteData("n4", "first")
 	})
 }
