@@ -182,6 +182,38 @@ test ! -e /sys/block/drbd2001`)
 	mustShell(ctx, t, successor, writer+stopSlowWriter)
 }
 
+// connectBeforeAttach replaces drbdadm. It widens the moment between the creation of the new minor and its attach, and
+// lets the node start connecting to n1 in that moment.
+const connectBeforeAttach = `cp $(command -v drbdadm) /run/drbdadm
+cat >/run/drbdadm.sh <<'END'
+#!/bin/bash
+if [[ $* == *adjust* && ! -e /sys/block/drbd2001 ]]; then
+	drbdsetup new-minor vol 2001 1
+	iptables -F INPUT
+	sleep 12
+fi
+exec /run/drbdadm "$@"
+END
+chmod +x /run/drbdadm.sh; mount --bind /run/drbdadm.sh $(command -v drbdadm)`
+
+// volumeAddedWhileConnecting adds a volume while the two Secondaries reconnect.
+func volumeAddedWhileConnecting(ctx context.Context, t *testing.T, l *vm.Lab) {
+	const minor = 2000
+	c, user, disk := bringUpForNewVolumes(ctx, t, l, true), l.Node(2), l.Node(3)
+	c.createOnLastNodes(ctx, t, "vol", minor)
+	c.runCLI(ctx, t, "resource", "make-available", "n1", "vol")
+	writer := fmt.Sprintf("export dev=/dev/drbd%d state=/run/writer", minor)
+	mustShell(ctx, t, user, writer+startSlowWriter)
+	// The controller on n1 must still reach n3, so only DRBD's port is blocked.
+	mustShell(ctx, t, disk, "iptables -A INPUT -s 10.77.0.1 -p tcp -m multiport --ports 7000:7999 -j DROP\n"+
+		connectBeforeAttach)
+	c.awaitOutput(ctx, t, "Connecting(n3)", "resource", "list")
+	c.addVolume(ctx, t, "vol", minor+1)
+	c.awaitAllDisks(ctx, t, "vol", 2, diskless, upToDate, upToDate)
+	c.writeAndCompare(ctx, t, user, minor+1, "vol_00001")
+	mustShell(ctx, t, user, writer+stopSlowWriter)
+}
+
 // encryptedVolumeAdded loses the Primary right after it got a volume whose initial sync would take many minutes.
 func encryptedVolumeAdded(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, first, successor := bringUpForNewVolumes(ctx, t, l, true), l.Node(2), l.Node(3)

@@ -54,6 +54,8 @@ func All() []Scenario {
 		{Name: "replicated/toggle-in-use", Modules: drbd, Binaries: true, Run: toggleInUse},
 		{Name: "replicated/volume-added-in-use", Modules: drbd, Binaries: true, Run: volumeAddedInUse},
 		{Name: "replicated/unfinished-volume", Modules: drbd, Binaries: true, Run: unfinishedVolume},
+		{Name: "replicated/volume-added-while-connecting", Modules: drbd, Binaries: true,
+			Run: volumeAddedWhileConnecting},
 		{Name: "replicated/encrypted-volume-added", Modules: drbd, Binaries: true, Run: encryptedVolumeAdded},
 		writtenAtOnce(1), writtenAtOnce(2), writtenAtOnce(3), writtenAtOnce(4), writtenAtOnce(5),
 		{Name: "replicated/volume-added-while-isolated", Modules: drbd, Binaries: true, Run: volumeAddedWhileIsolated},

@@ -81,18 +81,18 @@ func PeerVolume(l link.DRBDLink, number int) link.DRBDPeerVolume {
 	return link.DRBDPeerVolume{}
 }
 
-// UnreachedPeer returns an online node to which a replica should be connected but is not, or "".
-func UnreachedPeer(w *model.World, r *model.Resource) string {
+// UnreachedPeers returns the replicas on online nodes to which a replica should be connected but is not.
+func UnreachedPeers(w *model.World, r *model.Resource) (peers []*model.Resource) {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.DRBD == nil {
-		return ""
+		return nil
 	}
 	for _, l := range st.DRBD.Links {
 		if peer, isExpected := expectedPeer(w, r, l.Peer); isExpected && l.State != drbd.Connected {
-			return peer.Node
+			peers = append(peers, peer)
 		}
 	}
-	return ""
+	return peers
 }
 
 // expectedPeer returns the replica on a node, and whether r should be connected to it.

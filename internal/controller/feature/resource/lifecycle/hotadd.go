@@ -12,7 +12,8 @@ package lifecycle
 // withdraw the volume on their own, and are queued again.
 //
 // Nodes with different volumes cannot connect, and each attempt blocks an attach for 30 seconds. So if the Primary has
-// lost a peer before its turn, all nodes give up the volume until that connection is back.
+// lost a peer before its turn, all nodes give up the volume until that connection is back. A Secondary that has
+// lost such a peer gets its turn at once, because the attach that it would wait for cannot finish without it.
 
 import (
 	"cmp"
@@ -46,6 +47,8 @@ type hotAdd struct {
 	offlineSource string
 	// unreachedPeer names a node to which a queued Primary is not connected.
 	unreachedPeer string
+	// lockedOut is a queued Secondary that is not connected to a node that has the volume, or nil.
+	lockedOut *model.Resource
 }
 
 func stageOf(r *model.Resource, number int) model.HotAddStage {
@@ -107,9 +110,7 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 		h.isBusy = true
 	case v.HotAdd == model.HotAddQueued:
 		h.queued = append(h.queued, r)
-		if replica.IsInUse(h.w, r) {
-			h.unreachedPeer = cmp.Or(h.unreachedPeer, replica.UnreachedPeer(h.w, r))
-		}
+		h.observeConnections(r)
 	case isAttached:
 		h.attached = append(h.attached, r)
 		if v.HotAdd == model.HotAddInitialize {
@@ -125,6 +126,18 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 	}
 	if isDiskful && isInDRBD {
 		h.votes++
+	}
+}
+
+// observeConnections records which peers a queued replica does not reach.
+func (h *hotAdd) observeConnections(r *model.Resource) {
+	for _, peer := range replica.UnreachedPeers(h.w, r) {
+		v, hasVolume := peer.Volume(h.vd.Number)
+		if replica.IsInUse(h.w, r) {
+			h.unreachedPeer = cmp.Or(h.unreachedPeer, peer.Node)
+		} else if hasVolume && v.HotAdd != model.HotAddQueued {
+			h.lockedOut = r
+		}
 	}
 }
 
@@ -193,6 +206,8 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 		}
 	}
 	switch reason, _ := h.blocker(); {
+	case h.lockedOut != nil && reason == "" && !h.awaitsConnection():
+		setStage(tx, h.lockedOut, vd.Number, model.HotAddBlank)
 	case h.isBusy || reason != "":
 		return
 	case len(h.queued) > 0:
