@@ -104,10 +104,11 @@ func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCal
 		rc.Message = "The new volume of " + describe.ResourceName(r.Definition, r.Node) + " cannot be written yet."
 		rc.Details += " Do not repeat the command."
 	}
-	disks := disksOf(w, r.Definition)
-	if i := slices.IndexFunc(disks, func(disk *model.Resource) bool { return disk.Inactive }); i >= 0 {
-		rc.Correction = "Activate the deactivated replicas, starting with 'resource activate " + disks[i].Node + " " +
-			r.Definition + "'."
+	for _, disk := range disksOf(w, r.Definition) {
+		if disk.Inactive && disk.RanAlone {
+			rc.Correction = "Activate the disks, starting with 'resource activate " + disk.Node + " " +
+				r.Definition + "'."
+		}
 	}
 	if offline := replica.OfflineDiskfulNodes(w, r.Definition); len(offline) > 0 {
 		rc.Correction = "Bring " + describe.NodeNames(offline) + " back online."

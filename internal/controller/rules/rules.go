@@ -34,6 +34,7 @@ func All() []engine.Rule {
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
+		forEach("release lone disks", touchedLiveDefinitions, releaseLoneDisk),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),
 		forEach("forget former peers", touchedDefinitions, forgetPeers),

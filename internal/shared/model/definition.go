@@ -206,7 +206,9 @@ type Resource struct {
 	// Diskless is the kind of diskless replica, or Diskful if the replica has its own storage.
 	Diskless DisklessKind `json:",omitempty"`
 	// Inactive is set for a deactivated replica, which keeps its storage but provides no device.
-	Inactive bool     `json:",omitempty"`
+	Inactive bool `json:",omitempty"`
+	// RanAlone means that all other disks were deactivated before this one, and none has caught up with it since.
+	RanAlone bool     `json:",omitempty"`
 	Volumes  []Volume `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.
 	Deleting *time.Time `json:",omitempty"`

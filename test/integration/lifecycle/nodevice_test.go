@@ -20,7 +20,7 @@ func TestClientOfDeactivatedDisksIsNoSuccess(t *testing.T) {
 		placeOnFirstNodes(c, "two")
 		c.Must("POST", dataPath+"/resources/n1/deactivate", nil)
 		c.Must("POST", dataPath+"/resources/n2/deactivate", nil)
-		const advice = "resource activate n1 data"
+		const advice = "resource activate n2 data"
 		for range 2 {
 			c.ExpectActionableError("POST", dataPath+"/resources/n3/make-available", nil, advice)
 		}

@@ -120,9 +120,9 @@ func peersToAwait(w *model.World, d *model.Definition, r *model.Resource) (ids [
 	}
 	for o := range w.Resources.Under(d.Name) {
 		n, ok := w.Nodes.Get(o.Node)
-		wasDeactivated := o.Inactive && ok && !n.Evicted
+		isBehind := o.Inactive && !o.RanAlone && ok && !n.Evicted
 		isDiskfulPeer := o.Node != r.Node && o.DRBD != nil && !membership.IsDisklessForAllPeers(o)
-		mayBeAhead := isDiskfulPeer && !wasDeactivated
+		mayBeAhead := isDiskfulPeer && !isBehind
 		if mayBeAhead && !membership.IsLeaving(o) {
 			ids = append(ids, o.DRBD.NodeID)
 		}

@@ -147,6 +147,9 @@ func reuseReplica(
 			"Resource '%s' exists on node '%s' with a different layer stack.", d.Name, res.Node).
 			Because("it has %v, but %v was requested", res.Stack, requested).Fix("Omit the layer list.")
 	}
+	if err := checkActivationOrder(tx.World, res); err != nil {
+		return nil, err
+	}
 	if res.Deleting != nil {
 		restored, err := replica.CancelDeletion(tx, d, res)
 		if err != nil {
@@ -209,6 +212,9 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 			Fix("Wait for the operation, or cancel it; see 'operation list --resources %s'.", d.Name).
 			Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
+	if err := checkActivationOrder(tx.World, res); err != nil {
+		return nil, err
+	}
 	if inactive && res.DRBD != nil {
 		if err := checkVoteNotNeeded(tx, res, "Cannot deactivate resource '%s' on node '%s'."); err != nil {
 			return nil, err
@@ -219,6 +225,7 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 	next.Inactive = inactive
 	tx.PutResource(&next)
 	if inactive {
+		markLoneDisk(tx, res)
 		warnAboutTolerance(tx, d)
 	}
 	return []v1.ApiCallRc{
