@@ -118,7 +118,9 @@ func (s *Service) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 	for _, n := range nodes {
 		out = append(out, nodeOutcome(w, n))
 	}
-	hasTimedOut := ctx.Err() != nil
+	// A derived context with the same deadline can end before ctx does.
+	deadline, isLimited := ctx.Deadline()
+	hasTimedOut := ctx.Err() != nil || (isLimited && time.Until(deadline) <= 0)
 	out = append(out, c.outcome(w, hasTimedOut)...)
 	if v1.HasError(out) {
 		return out
