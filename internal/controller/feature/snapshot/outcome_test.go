@@ -20,8 +20,17 @@ func waitingRollback(t *testing.T) (*clustertest.Cluster, string) {
 	c := clustertest.NewSnapshotFixture(t, nil)
 	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n1"}})
 	c.WriteData("n3", "after")
+	// Otherwise, n1 can finish its part between the response and the disconnection.
+	disconnected := make(chan struct{})
+	c.Node("n1").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+		if slices.Contains(p.Cmd.Argv, "down") {
+			<-disconnected
+		}
+		return simhost.Fault{}
+	}))
 	c.Must("POST", rollbackAA+"s1?wait=false", nil)
 	c.Node("n1").Disconnect()
+	close(disconnected)
 	time.Sleep(2 * time.Minute) // simulated time
 	alert, ok := c.AlertAbout("rollback of aa to snapshot s1 is waiting")
 	if !ok || alert.Severity != v1.AlertCritical || !strings.Contains(alert.Cause, "not online") {
