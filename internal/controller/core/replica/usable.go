@@ -66,6 +66,24 @@ func AreConnecting(w *model.World, definition string) bool {
 	return slices.ContainsFunc(Replicas(w, definition), func(r *model.Resource) bool { return IsConnecting(w, r) })
 }
 
+// AreCutOff reports whether no disk of a definition is usable, and a connection that could change this is missing.
+func AreCutOff(w *model.World, definition string) (areCutOff bool) {
+	for r := range w.Resources.Under(definition) {
+		if !HasActiveDisk(r) {
+			continue
+		}
+		if UnusableReason(w, r) == "" && w.Online(r.Node) {
+			return false
+		}
+		st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
+		isDown := func(l link.DRBDLink) bool { return l.State != drbd.Connected }
+		if isKnown && st.DRBD != nil && slices.ContainsFunc(st.DRBD.Links, isDown) {
+			areCutOff = true
+		}
+	}
+	return areCutOff
+}
+
 func mayConnect(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	hasFailed := ok && st.Progress == model.ProgressFailed

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
@@ -52,7 +51,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 		}
 		hasData = hasData || restoring.HasData(r)
 	}
-	if replica.AreConnecting(tx.World, d.Name) {
+	if restoring.AwaitsConnections(tx.World, d.Name) {
 		return
 	}
 	next, clone := *d, *d.Clone

@@ -45,10 +45,15 @@ func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Du
 			Because("its replicas were deleted or lost before they had their data").
 			Fix("Repeat the command if you still need the resource.").Ref("RscDfn", name)
 	}
-	if !replica.AreConnecting(tx.World, name) {
+	if !AwaitsConnections(tx.World, name) {
 		operation.End(tx, op.ID, nil)
 	}
 	return 0, nil
+}
+
+// AwaitsConnections reports whether new replicas that have their data still depend on DRBD to connect them.
+func AwaitsConnections(w *model.World, definition string) bool {
+	return replica.AreConnecting(w, definition) || replica.AreCutOff(w, definition)
 }
 
 // HasData reports whether a replica has volumes on a disk that is not being deleted.
@@ -104,6 +109,9 @@ func Activity(w *model.World, definition string) string {
 	}
 	if len(CopyingReplicas(w, definition)) > 0 {
 		return "the nodes are copying the data"
+	}
+	if !replica.AreConnecting(w, definition) && replica.AreCutOff(w, definition) {
+		return "the replicas cannot connect to each other; see 'explain resource " + definition + "'"
 	}
 	return "the nodes are creating the volumes from a snapshot"
 }
