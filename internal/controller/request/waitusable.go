@@ -104,8 +104,9 @@ func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCal
 		rc.Message = "The new volume of " + describe.ResourceName(r.Definition, r.Node) + " cannot be written yet."
 		rc.Details += " Do not repeat the command."
 	}
-	for _, disk := range disksOf(w, r.Definition) {
-		if disk.Inactive && disk.RanAlone {
+	disks := disksOf(w, r.Definition)
+	for _, disk := range disks {
+		if disk.Inactive && (disk.RanAlone || len(disks) == 1) {
 			rc.Correction = "Activate the disks, starting with 'resource activate " + disk.Node + " " +
 				r.Definition + "'."
 		}

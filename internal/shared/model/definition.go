@@ -207,7 +207,7 @@ type Resource struct {
 	Diskless DisklessKind `json:",omitempty"`
 	// Inactive is set for a deactivated replica, which keeps its storage but provides no device.
 	Inactive bool `json:",omitempty"`
-	// RanAlone means that all other disks were deactivated before this one, and none has caught up with it since.
+	// RanAlone means that this was the only active disk with complete data, and that none has caught up with it since.
 	RanAlone bool     `json:",omitempty"`
 	Volumes  []Volume `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.

@@ -107,9 +107,13 @@ func checkSubstitute(w *model.World, a act, answers Answers) error {
 	if len(causes) == 0 {
 		return nil
 	}
+	fix := "Repair or replace the other replicas first; see 'explain resource %[1]s'. If a scrub has found " +
+		"differences, choose the correct replica with 'scrub start %[1]s --keep NODE'."
+	if r.RanAlone {
+		fix = "Activate this replica and another one ('resource activate', or 'node restore' after an eviction), " +
+			"and wait until 'resource list -r %s' shows both as UpToDate."
+	}
 	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' may be its last good replica.",
 		r.Definition, r.Node).Because("%s", strings.Join(causes, "; ")).Ref("RscDfn", r.Definition).
-		Fix("Repair or replace the other replicas first; see 'explain resource %[1]s'. If a scrub has found "+
-			"differences, choose the correct replica with 'scrub start %[1]s --keep NODE'. "+
-			"To discard the data, delete the resource definition.", r.Definition)
+		Fix(fix+" To discard the data, delete the resource definition.", r.Definition)
 }

@@ -136,6 +136,9 @@ func Doubt(w *model.World, r, peer *model.Resource) string {
 	if own, _ := reliabilityOf(w, r); rank < max(own, storageFailing) {
 		return cause
 	}
+	if r.RanAlone {
+		return "may be missing writes from the time when this disk was the only active one"
+	}
 	// Deactivating a replica is the user's way to give up its side of a difference without a repair.
 	if d, ok := w.Definitions.Get(r.Definition); ok && !r.Inactive && mayBeDamaged(w, d, peer.Node) {
 		return "may have wrong data until a scrub has confirmed or repaired it"

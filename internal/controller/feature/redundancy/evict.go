@@ -89,12 +89,10 @@ func Evict(tx *model.Tx, n *model.Node) {
 		if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) || r.Deleting != nil {
 			continue
 		}
-		out := *r
-		if r.Inactive {
-			out.Props = replica.WithProp(out.Props, keyWasInactive, "True")
+		if r.Inactive && !replica.IsActivationDeferred(r) {
+			r = replica.SetProp(tx, r, keyWasInactive, "True")
 		}
-		out.Inactive = true
-		tx.PutResource(&out)
+		replica.Deactivate(tx, r)
 	}
 	cancelVacating(tx, n.Name)
 	Meet(tx, startVacating(tx, &next))
@@ -105,11 +103,17 @@ func reactivate(tx *model.Tx, r *model.Resource) *model.Resource {
 	if !r.Inactive || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return r
 	}
-	next := *r
-	next.Inactive = r.Props[keyWasInactive] != ""
-	next.Props = replica.WithProp(next.Props, keyWasInactive, "")
-	tx.PutResource(&next)
-	return &next
+	if r.Props[keyWasInactive] != "" {
+		return replica.SetProp(tx, r, keyWasInactive, "")
+	}
+	r, blocker := replica.Activate(tx, r)
+	if blocker != nil {
+		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: blocker.Cause, Correction: blocker.Correction,
+			Message: fmt.Sprintf("Resource '%s' on node '%s' remains inactive for now.", r.Definition, r.Node),
+			Details: "It is activated automatically as soon as that is safe.",
+			ObjRefs: map[string]string{"RscDfn": r.Definition, "Node": r.Node}})
+	}
+	return r
 }
 
 // evictionNeeds asks for one disk at a time, because some replacements are better than none.

@@ -147,20 +147,18 @@ func reuseReplica(
 			"Resource '%s' exists on node '%s' with a different layer stack.", d.Name, res.Node).
 			Because("it has %v, but %v was requested", res.Stack, requested).Fix("Omit the layer list.")
 	}
-	if err := checkActivationOrder(tx.World, res); err != nil {
-		return nil, err
-	}
 	if res.Deleting != nil {
 		restored, err := replica.CancelDeletion(tx, d, res)
 		if err != nil {
 			return nil, err
 		}
-		restored.Inactive = false
 		tx.PutResource(restored)
-	} else if res.Inactive {
-		next := *res
-		next.Inactive = false
-		tx.PutResource(&next)
+		res = restored
+	}
+	if res.Inactive {
+		if err := activateNow(tx, res); err != nil {
+			return nil, err
+		}
 	}
 	return []v1.ApiCallRc{{RetCode: v1.MaskSuccess, Message: "Resource already deployed as requested",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node}}}, nil
@@ -186,7 +184,7 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).
 			Ref("Node", res.Node)
 	}
-	if res.Inactive == inactive {
+	if res.Inactive == inactive && !replica.IsActivationDeferred(res) {
 		return []v1.ApiCallRc{
 			apicall.Info(v1.InfoNoop,
 				"The "+describe.ResourceName(d.Name, res.Node)+" is already in the requested state."),
@@ -212,21 +210,17 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 			Fix("Wait for the operation, or cancel it; see 'operation list --resources %s'.", d.Name).
 			Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
-	if err := checkActivationOrder(tx.World, res); err != nil {
-		return nil, err
-	}
 	if inactive && res.DRBD != nil {
 		if err := checkVoteNotNeeded(tx, res, "Cannot deactivate resource '%s' on node '%s'."); err != nil {
 			return nil, err
 		}
 		warnLastUpToDate(tx, d, res)
 	}
-	next := *res
-	next.Inactive = inactive
-	tx.PutResource(&next)
 	if inactive {
-		markLoneDisk(tx, res)
+		replica.Deactivate(tx, res)
 		warnAboutTolerance(tx, d)
+	} else if err := activateNow(tx, res); err != nil {
+		return nil, err
 	}
 	return []v1.ApiCallRc{
 		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),

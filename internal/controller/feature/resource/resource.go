@@ -52,8 +52,8 @@ func routes() []route.Route {
 		recordingCount(route.Write("POST /v1/resource-definitions/{resource}/resources/{node}/make-available",
 			makeAvailableForMigration, route.Spec{
 				Name: "Resource.MakeAvailable", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
-				BodyOptional: true,
-				Summary:      "Make a resource usable on a node.",
+				BodyOptional: true, ShouldDelay: awaitsResync,
+				Summary: "Make a resource usable on a node.",
 			})),
 		route.Command("POST /v1/resource-definitions/{resource}/resources/{node}/unmake-available",
 			unmakeAvailable, route.Spec{
@@ -66,7 +66,7 @@ func routes() []route.Route {
 		}),
 		route.Command("POST /v1/resource-definitions/{resource}/resources/{node}/activate", activate, route.Spec{
 			Name: "Resource.Activate", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
-			Summary: "Activate a replica.",
+			Summary: "Activate a replica.", ShouldDelay: awaitsResync,
 		}),
 		route.Command("POST /v1/resource-definitions/{resource}/resources/{node}/deactivate", deactivate, route.Spec{
 			Name: "Resource.Deactivate", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,

@@ -20,15 +20,6 @@ import (
 func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) error {
 	for vd, peers := range lastUpToDateVolumes(tx.World, d, res) {
 		switch {
-		case len(peers.inactive) > 0 && len(peers.missingData)+len(peers.unknown) == 0:
-			return apierror.New(v1.FailInUse,
-				"The only active replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
-				vd.Number, d.Name, res.Node).
-				Because("the replica on node %s is inactive and is missing all writes since its deactivation",
-					strings.Join(peers.inactive, ", ")).
-				Fix("Activate it first ('resource activate'), and wait until 'resource list -r %s' shows it as "+
-					"UpToDate. To discard the data, delete the resource definition.", d.Name).
-				Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		case len(peers.missingData) > 0:
 			return apierror.New(v1.FailInUse,
 				"The only UpToDate replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
@@ -56,7 +47,7 @@ func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) e
 // warnLastUpToDate warns when the only replica of a volume that is known to be UpToDate is deactivated.
 func warnLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) {
 	for vd, peers := range lastUpToDateVolumes(tx.World, d, res) {
-		if possiblyStale := slices.Concat(peers.missingData, peers.unknown, peers.inactive); len(possiblyStale) > 0 {
+		if possiblyStale := slices.Concat(peers.missingData, peers.unknown); len(possiblyStale) > 0 {
 			tx.Note(v1.ApiCallRc{
 				RetCode: v1.WarnNotConnected | v1.MaskResource | v1.MaskModify,
 				Message: fmt.Sprintf("The only replica of volume %d of resource '%s' that is known to be up to "+
@@ -89,10 +80,10 @@ func lastUpToDateVolumes(
 }
 
 // peerStates summarizes the other replicas of a volume: whether any of them is UpToDate, and the nodes whose
-// replicas are known to be missing data, are in an unknown state, or are inactive.
+// replicas are known to be missing data or are in an unknown state. Inactive replicas do not count.
 type peerStates struct {
-	anyUpToDate                    bool
-	missingData, unknown, inactive []string
+	anyUpToDate          bool
+	missingData, unknown []string
 }
 
 func peerStatesOf(w *model.World, res *model.Resource, volume int) peerStates {
@@ -103,8 +94,6 @@ func peerStatesOf(w *model.World, res *model.Resource, volume int) peerStates {
 			continue
 		}
 		switch {
-		case r.Inactive:
-			out.inactive = append(out.inactive, "'"+r.Node+"'")
 		case isMissingData(w, r, volume):
 			out.missingData = append(out.missingData, "'"+r.Node+"'")
 		case replica.IsDisconnected(w, res.Definition, res.Node, r.Node):
@@ -115,7 +104,6 @@ func peerStatesOf(w *model.World, res *model.Resource, volume int) peerStates {
 	}
 	slices.Sort(out.missingData)
 	slices.Sort(out.unknown)
-	slices.Sort(out.inactive)
 	return out
 }
 
