@@ -3,6 +3,7 @@ package rules
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -11,15 +12,54 @@ import (
 // trackLoneDisk maintains model.Resource.RanAlone, whatever has made the other disks inactive.
 func trackLoneDisk(tx *model.Tx, d *model.Definition) {
 	only := onlyActiveDisk(tx.World, d)
-	for r := range tx.Resources.Under(d.Name) {
-		if r.RanAlone && r != only && (!replica.KeepsReplicatedDisk(r) || isReplicatedAgain(tx.World, r)) {
-			replica.SetRanAlone(tx, r, false)
-			return // the next round marks another disk
+	lone := membership.LoneDisk(tx.World, d.Name)
+	if lone == nil {
+		lone = newLoneDisk(tx, d, only)
+	} else if lone != only && isReplicatedAgain(tx.World, lone) {
+		lone = nil
+	}
+	for _, r := range replicas(tx, d.Name) {
+		if isLone := r == lone; isLone != r.RanAlone {
+			replica.SetRanAlone(tx, r, isLone)
 		}
 	}
-	if only != nil && replica.LoneDisk(tx.World, d.Name) == nil {
-		replica.SetRanAlone(tx, only, true)
+}
+
+// newLoneDisk returns the disk that is ahead of all others from now on, or nil.
+func newLoneDisk(tx *model.Tx, d *model.Definition, only *model.Resource) *model.Resource {
+	disks := slices.DeleteFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
+		return !membership.KeepsReplicatedDisk(r)
+	})
+	if len(disks) < 2 {
+		return nil
 	}
+	if old := membership.LoneDisk(tx.Base(), d.Name); old != nil {
+		isSame := func(r *model.Resource) bool { return r.UUID == old.UUID }
+		if isLost := !slices.ContainsFunc(disks, isSame); isLost {
+			byAge := func(a, b *model.Resource) int { return a.CurrentUntil.Compare(b.CurrentUntil) }
+			return slices.MaxFunc(disks, byAge)
+		}
+	}
+	if only == nil || !mayBeBehind(tx, d, only) {
+		return only
+	}
+	for _, r := range disks {
+		old, existed := tx.Base().Resources.Get(d.Name, r.Node)
+		hasJustLeft := existed && !old.Inactive && r.Inactive
+		if hasJustLeft && !isInconsistent(tx.World, r) {
+			return r
+		}
+	}
+	return only
+}
+
+// mayBeBehind reports whether there is reason to doubt that an active disk has received the latest writes.
+func mayBeBehind(tx *model.Tx, d *model.Definition, disk *model.Resource) bool {
+	if st, isKnown := tx.ResourceStatus.Get(d.Name, disk.Node); isKnown && tx.Online(disk.Node) {
+		return st.DRBD != nil && !replica.ReportsQuorum(st)
+	}
+	// DRBD may be running although the satellite is not.
+	return !awaitsFirstReports(tx, d) && replica.IsUnreachable(tx.World, disk)
 }
 
 // onlyActiveDisk returns the only active disk with complete data if another disk is inactive, and otherwise nil.
@@ -27,7 +67,7 @@ func onlyActiveDisk(w *model.World, d *model.Definition) (only *model.Resource) 
 	hasInactive := false
 	for r := range w.Resources.Under(d.Name) {
 		switch {
-		case !replica.KeepsReplicatedDisk(r):
+		case !membership.KeepsReplicatedDisk(r):
 			continue
 		case r.Inactive:
 			hasInactive = true
@@ -54,7 +94,7 @@ func isInconsistent(w *model.World, r *model.Resource) bool {
 
 // isReplicatedAgain reports whether the lone disk sees its data on another active disk, or is the only disk left.
 func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
-	isOtherDisk := func(r *model.Resource) bool { return r.Node != lone.Node && replica.KeepsReplicatedDisk(r) }
+	isOtherDisk := func(r *model.Resource) bool { return r.Node != lone.Node && membership.KeepsReplicatedDisk(r) }
 	if !slices.ContainsFunc(replica.Replicas(w, lone.Definition), isOtherDisk) {
 		return true
 	}
@@ -71,6 +111,18 @@ func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
 		}
 	}
 	return false
+}
+
+// holdsBackOlderDisk reports whether quorum must be on, because an active disk would otherwise be usable before it has
+// been compared with the lone disk. If quorum is off and the lone disk is active, the satellite does that instead.
+func holdsBackOlderDisk(w *model.World, d *model.Definition, isQuorumOn bool) bool {
+	lone := membership.LoneDisk(w, d.Name)
+	if lone == nil || (!lone.Inactive && !isQuorumOn) {
+		return false
+	}
+	return slices.ContainsFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool {
+		return r != lone && replica.HasActiveDisk(r) && !isInconsistent(w, r)
+	})
 }
 
 // resumeActivations activates the replicas that had to wait for a lone disk.

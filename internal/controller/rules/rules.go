@@ -27,6 +27,8 @@ func All() []engine.Rule {
 		forEach("skip failed disks", affectedLiveDRBDDefinitions, skipFailedDisks),
 		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{
+		forEach("track the lone disk", touchedLiveDefinitions, trackLoneDisk),
+		forEach("resume activations", touchedLiveDefinitions, resumeActivations),
 		forEach("mark unreliable peers", touchedLiveDefinitions, markUnreliablePeers),
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
 		forEach("withhold votes in tied zones", affectedLiveDRBDDefinitions, withholdVotes),
@@ -34,8 +36,6 @@ func All() []engine.Rule {
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
-		forEach("track the lone disk", touchedLiveDefinitions, trackLoneDisk),
-		forEach("resume activations", touchedLiveDefinitions, resumeActivations),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),
 		forEach("forget former peers", touchedDefinitions, forgetPeers),

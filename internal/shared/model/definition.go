@@ -207,9 +207,11 @@ type Resource struct {
 	Diskless DisklessKind `json:",omitempty"`
 	// Inactive is set for a deactivated replica, which keeps its storage but provides no device.
 	Inactive bool `json:",omitempty"`
-	// RanAlone means that this was the only active disk with complete data, and that none has caught up with it since.
-	RanAlone bool     `json:",omitempty"`
-	Volumes  []Volume `json:",omitempty"`
+	// RanAlone means that this was the last active disk with current data, and that none has caught up with it since.
+	RanAlone bool `json:",omitempty"`
+	// CurrentUntil is when the replica was last made inactive before it had fallen behind a disk that RanAlone.
+	CurrentUntil time.Time `json:",omitzero"`
+	Volumes      []Volume  `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
 	// Trash is the ID of the TrashEntry that keeps the storage of a replica that is being deleted, if any.

@@ -98,7 +98,11 @@ func addQuorumGuards(w *model.World, d *model.Definition, r *model.Resource, out
 	i := slices.IndexFunc(out.Options, func(o link.DRBDOption) bool { return o.Name == "quorum" })
 	// A volume that is being added has no UpToDate disk yet, and a disk that is being attached counts for itself.
 	isAdding := slices.ContainsFunc(out.Volumes, func(v link.DRBDVolume) bool { return v.Adding })
-	if i < 0 || isAdding || r.Toggle != model.ToggleNone {
+	// Without the lone disk, nothing can be in use that either of them would interrupt.
+	lone := membership.LoneDisk(w, d.Name)
+	missesLoneDisk := lone != nil && lone.Inactive
+	isChanging := isAdding || r.Toggle != model.ToggleNone
+	if i < 0 || (isChanging && !missesLoneDisk) {
 		return
 	}
 	// DRBD does not ask a disk that awaits its peer before it promotes a client.

@@ -32,7 +32,10 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 	isWaiting := func(m member) bool {
 		return m.awaitsPeer() || (m.isReporting() && m.status.DRBD.AwaitsPeer && slices.Contains(h.Suspended, m.Node))
 	}
+	lone := replica.AwaitedDisk(f.World, d.Name)
 	switch waiting := slices.IndexFunc(h.members, isWaiting); {
+	case lone != nil:
+		f.addAwaitedDisk(d, lone)
 	case waiting >= 0:
 		f.addAwaitedPeer(d, h.members[waiting].Node)
 	case h.hasStalledIO:

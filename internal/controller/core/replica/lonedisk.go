@@ -14,22 +14,6 @@ import (
 // keyActivationDeferred marks an inactive replica that is activated as soon as it has no ActivationBlocker.
 const keyActivationDeferred = "Internal/ActivationDeferred"
 
-// LoneDisk returns the disk that may have data that all others are missing, or nil.
-func LoneDisk(w *model.World, definition string) *model.Resource {
-	for r := range w.Resources.Under(definition) {
-		if r.RanAlone && KeepsReplicatedDisk(r) {
-			return r
-		}
-	}
-	return nil
-}
-
-// KeepsReplicatedDisk reports whether r has a disk of its own below DRBD, active or not, that is not being destroyed.
-func KeepsReplicatedDisk(r *model.Resource) bool {
-	hasOwnDisk := r.Diskless == model.Diskful && r.BorrowedSharedSpace == ""
-	return r.DRBD != nil && hasOwnDisk && !membership.IsLeaving(r)
-}
-
 // SetRanAlone sets model.Resource.RanAlone.
 func SetRanAlone(tx *model.Tx, r *model.Resource, ranAlone bool) {
 	next := *r
@@ -39,7 +23,7 @@ func SetRanAlone(tx *model.Tx, r *model.Resource, ranAlone bool) {
 
 // ActivationBlocker returns why an inactive replica must not be activated yet, or nil.
 func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
-	lone := LoneDisk(w, r.Definition)
+	lone := membership.LoneDisk(w, r.Definition)
 	isInactiveDisk := r.Inactive && r.Diskless == model.Diskful
 	if !isInactiveDisk || lone == nil || lone.Node == r.Node {
 		return nil
@@ -56,7 +40,21 @@ func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
 		correction = fmt.Sprintf("Wait until 'resource list -r %[2]s' shows node '%[1]s' as UpToDate, "+
 			"or run 'resource deactivate %[1]s %[2]s' first.", replicas[i].Node, r.Definition)
 	}
-	return Blocked("the disk on node '"+lone.Node+"' was the last active one, and may have newer data", correction)
+	return Blocked(LoneDiskCause(lone), correction)
+}
+
+// LoneDiskCause is the clause that explains why the other disks depend on the lone disk.
+func LoneDiskCause(lone *model.Resource) string {
+	return "the disk on node '" + lone.Node + "' was the last active one, and may have newer data"
+}
+
+// AwaitedDisk returns the lone disk if another disk has no quorum because that one is inactive, and otherwise nil.
+func AwaitedDisk(w *model.World, definition string) *model.Resource {
+	lone := membership.LoneDisk(w, definition)
+	if lone == nil || !lone.Inactive || len(NodesWithoutQuorum(w, definition, "")) == 0 {
+		return nil
+	}
+	return lone
 }
 
 // AdviceToRun says how to get a replica running. It returns "" if the replica is active and its node is online.
@@ -66,6 +64,9 @@ func AdviceToRun(w *model.World, r *model.Resource) string {
 	case exists && n.Evicted:
 		return fmt.Sprintf("Run 'node restore %[1]s' first. If that node will never return, run 'node lost %[1]s'.",
 			r.Node)
+	case !w.Online(r.Node) && r.Inactive:
+		return fmt.Sprintf("Start node '%[1]s', and run 'resource activate %[1]s %[2]s'. "+
+			"If it will never return, run 'node lost %[1]s'.", r.Node, r.Definition)
 	case !w.Online(r.Node):
 		return fmt.Sprintf("Start node '%[1]s'. If it will never return, run 'node lost %[1]s'.", r.Node)
 	case r.Inactive:
@@ -92,6 +93,9 @@ func IsActivationDeferred(r *model.Resource) bool { return r.Props[keyActivation
 func setInactive(tx *model.Tx, r *model.Resource, isInactive bool) *model.Resource {
 	next := *r
 	next.Inactive = isInactive
+	if lone := membership.LoneDisk(tx.World, r.Definition); isInactive && !r.Inactive && lone == nil {
+		next.CurrentUntil = tx.Now
+	}
 	next.Props = WithProp(next.Props, keyActivationDeferred, "")
 	tx.PutResource(&next)
 	return &next

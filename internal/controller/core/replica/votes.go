@@ -32,6 +32,21 @@ func NodesNeedingDisk(w *model.World, r *model.Resource) []string {
 	})
 }
 
+// NodesNeedingActiveDisk returns the nodes that may lose quorum if r is deactivated. Its vote then counts as missing,
+// and quorum is sure to be turned off only for a single disk.
+func NodesNeedingActiveDisk(w *model.World, r *model.Resource) []string {
+	others := slices.DeleteFunc(Replicas(w, r.Definition), func(o *model.Resource) bool {
+		return o.Node == r.Node || !HasActiveDisk(o)
+	})
+	if !HasActiveDisk(r) || len(others) < 2 {
+		return nil
+	}
+	return nodesNeeding(w, r, func(n voteCount) bool {
+		n.diskful++ // needsEveryDisk subtracts the vote, which stays
+		return n.needsEveryDisk()
+	})
+}
+
 // nodesNeeding returns the diskful nodes that are connected to r, have quorum, and whose votes satisfy isNeeded.
 func nodesNeeding(w *model.World, r *model.Resource, isNeeded func(voteCount) bool) []string {
 	d, ok := w.Definitions.Get(r.Definition)

@@ -2,6 +2,7 @@ package resource
 
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -25,5 +26,5 @@ func awaitsResync(w *model.World, r *route.Request) bool {
 	if err != nil || replica.ActivationBlocker(w, res) == nil {
 		return false
 	}
-	return replica.AdviceToRun(w, replica.LoneDisk(w, res.Definition)) == ""
+	return replica.AdviceToRun(w, membership.LoneDisk(w, res.Definition)) == ""
 }

@@ -214,6 +214,9 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 		if err := checkVoteNotNeeded(tx, res, "Cannot deactivate resource '%s' on node '%s'."); err != nil {
 			return nil, err
 		}
+		if err := checkUsersKeepQuorum(tx.World, res); err != nil {
+			return nil, err
+		}
 		warnLastUpToDate(tx, d, res)
 	}
 	if inactive {
@@ -225,6 +228,19 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 	return []v1.ApiCallRc{
 		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
 	}, nil
+}
+
+// checkUsersKeepQuorum rejects a deactivation that would stop the I/O of an application on another node.
+func checkUsersKeepQuorum(w *model.World, res *model.Resource) error {
+	isInUse := func(r *model.Resource) bool { return replica.IsInUse(w, r) }
+	dependents := replica.NodesNeedingActiveDisk(w, res)
+	if len(dependents) == 0 || !slices.ContainsFunc(replica.Replicas(w, res.Definition), isInUse) {
+		return nil
+	}
+	return apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", res.Definition, res.Node).
+		Because("it is in use, other disks are missing, and %s could lose quorum", describe.NodeNames(dependents)).
+		Fix("Bring a missing disk back first, or stop the application.").
+		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
 }
 
 func isReceivingSnapshot(res *model.Resource) bool {

@@ -73,6 +73,9 @@ func explainWarnings(w *model.World, d *model.Definition, r *model.Resource) (mi
 	if !ok || st.DRBD == nil {
 		return "", "", ""
 	}
+	if lone := replica.AwaitedDisk(w, d.Name); lone != nil {
+		return "a connection to node '" + lone.Node + "'", replica.LoneDiskCause(lone), replica.AdviceToRun(w, lone)
+	}
 	if st.DRBD.AwaitsPeer {
 		return "a connection to another diskful node", "the node has started alone, and its peer may have newer data",
 			"Start the peer. To use this data, run 'resource-definition drbd-options --quorum off " + d.Name +
