@@ -231,7 +231,7 @@ func TestAlertAdvisesToActivateInactiveReplicas(t *testing.T) {
 		c.Must("POST", dataPath+"/resources/n1/deactivate", nil)
 		c.Must("POST", dataPath+"/resources/n2/deactivate", nil)
 		time.Sleep(time.Minute) // simulated time
-		if a, _ := c.AlertAbout("active diskful replica"); a.Command != "holdfast resource activate n1 data" {
+		if a, _ := c.AlertAbout("active diskful replica"); a.Command != "holdfast resource activate n2 data" {
 			t.Errorf("alert = %+v", a)
 		}
 	})

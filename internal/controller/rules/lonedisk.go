@@ -12,45 +12,60 @@ import (
 // trackLoneDisk maintains model.Resource.RanAlone, whatever has made the other disks inactive.
 func trackLoneDisk(tx *model.Tx, d *model.Definition) {
 	only := onlyActiveDisk(tx.World, d)
-	lone := membership.LoneDisk(tx.World, d.Name)
-	if lone == nil {
-		lone = newLoneDisk(tx, d, only)
-	} else if lone != only && isReplicatedAgain(tx.World, lone) {
-		lone = nil
+	lone := membership.LoneDisks(tx.World, d.Name)
+	if len(lone) == 0 {
+		lone = newLoneDisks(tx, d, only)
+	} else {
+		lone = slices.DeleteFunc(lone, func(r *model.Resource) bool {
+			return r != only && isReplicatedAgain(tx.World, r)
+		})
 	}
 	for _, r := range replicas(tx, d.Name) {
-		if isLone := r == lone; isLone != r.RanAlone {
+		if isLone := slices.Contains(lone, r); isLone != r.RanAlone {
 			replica.SetRanAlone(tx, r, isLone)
 		}
 	}
 }
 
-// newLoneDisk returns the disk that is ahead of all others from now on, or nil.
-func newLoneDisk(tx *model.Tx, d *model.Definition, only *model.Resource) *model.Resource {
+// newLoneDisks returns the disks that may be ahead of all others from now on.
+func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*model.Resource {
 	disks := slices.DeleteFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
 		return !membership.KeepsReplicatedDisk(r)
 	})
 	if len(disks) < 2 {
 		return nil
 	}
-	if old := membership.LoneDisk(tx.Base(), d.Name); old != nil {
-		isSame := func(r *model.Resource) bool { return r.UUID == old.UUID }
-		if isLost := !slices.ContainsFunc(disks, isSame); isLost {
-			byAge := func(a, b *model.Resource) int { return a.CurrentUntil.Compare(b.CurrentUntil) }
-			return slices.MaxFunc(disks, byAge)
-		}
+	isLost := func(old *model.Resource) bool {
+		return !slices.ContainsFunc(disks, func(r *model.Resource) bool { return r.UUID == old.UUID })
 	}
-	if only == nil || !mayBeBehind(tx, d, only) {
-		return only
+	if slices.ContainsFunc(membership.LoneDisks(tx.Base(), d.Name), isLost) {
+		byAge := func(a, b *model.Resource) int { return a.CurrentUntil.Compare(b.CurrentUntil) }
+		return []*model.Resource{slices.MaxFunc(disks, byAge)}
 	}
+	if only != nil && !mayBeBehind(tx, d, only) {
+		return []*model.Resource{only}
+	}
+	isSource := func(r *model.Resource) bool { return !r.Inactive && !replica.IsInconsistent(tx.World, r) }
+	if only == nil && slices.ContainsFunc(disks, isSource) {
+		return nil
+	}
+	return disksInDoubt(tx, disks, only)
+}
+
+// disksInDoubt returns the disks that have just become inactive, and the only active one, which may be nil. If one of
+// the former had quorum to the end, it is the only result.
+func disksInDoubt(tx *model.Tx, disks []*model.Resource, only *model.Resource) (out []*model.Resource) {
 	for _, r := range disks {
-		old, existed := tx.Base().Resources.Get(d.Name, r.Node)
-		hasJustLeft := existed && !old.Inactive && r.Inactive
-		if hasJustLeft && !isInconsistent(tx.World, r) {
-			return r
+		old, existed := tx.Base().Resources.Get(r.Definition, r.Node)
+		hasJustLeft := existed && !old.Inactive && r.Inactive && !replica.IsInconsistent(tx.World, r)
+		if hasJustLeft && replica.HasQuorum(tx.Base(), old) {
+			return []*model.Resource{r}
+		}
+		if hasJustLeft || r == only {
+			out = append(out, r)
 		}
 	}
-	return only
+	return out
 }
 
 // mayBeBehind reports whether there is reason to doubt that an active disk has received the latest writes.
@@ -71,7 +86,7 @@ func onlyActiveDisk(w *model.World, d *model.Definition) (only *model.Resource) 
 			continue
 		case r.Inactive:
 			hasInactive = true
-		case isInconsistent(w, r):
+		case replica.IsInconsistent(w, r):
 			continue
 		case only != nil:
 			return nil
@@ -83,13 +98,6 @@ func onlyActiveDisk(w *model.World, d *model.Definition) (only *model.Resource) 
 		return nil
 	}
 	return only
-}
-
-func isInconsistent(w *model.World, r *model.Resource) bool {
-	st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
-	return isKnown && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
-		return v.DiskState == drbd.DiskInconsistent
-	})
 }
 
 // isReplicatedAgain reports whether the lone disk sees its data on another active disk, or is the only disk left.
@@ -111,18 +119,6 @@ func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
 		}
 	}
 	return false
-}
-
-// holdsBackOlderDisk reports whether quorum must be on, because an active disk would otherwise be usable before it has
-// been compared with the lone disk. If quorum is off and the lone disk is active, the satellite does that instead.
-func holdsBackOlderDisk(w *model.World, d *model.Definition, isQuorumOn bool) bool {
-	lone := membership.LoneDisk(w, d.Name)
-	if lone == nil || (!lone.Inactive && !isQuorumOn) {
-		return false
-	}
-	return slices.ContainsFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool {
-		return r != lone && replica.HasActiveDisk(r) && !isInconsistent(w, r)
-	})
 }
 
 // resumeActivations activates the replicas that had to wait for a lone disk.

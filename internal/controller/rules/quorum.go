@@ -15,12 +15,7 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 	if len(in.Members) == 0 {
 		return
 	}
-	decision := drbd.DecideQuorum(in)
-	isAutomaticallyOff := decision.Value == drbd.QuorumOff && in.SetBy != drbd.QuorumByUser
-	if isOn := in.Current == drbd.QuorumMajority; isAutomaticallyOff && holdsBackOlderDisk(tx.World, d, isOn) {
-		decision = drbd.QuorumDecision{Value: drbd.QuorumMajority, Changed: !isOn,
-			Reason: "Quorum of resource '" + d.Name + "' is majority until its last active disk is back."}
-	}
+	decision := replica.DecideQuorum(tx.World, in)
 	turnsOff := decision.Value == drbd.QuorumOff && in.Current == drbd.QuorumMajority
 	if turnsOff && in.SetBy != drbd.QuorumByUser && mayBePartitioned(tx, d) {
 		return // it would allow a split brain

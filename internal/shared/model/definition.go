@@ -208,6 +208,7 @@ type Resource struct {
 	// Inactive is set for a deactivated replica, which keeps its storage but provides no device.
 	Inactive bool `json:",omitempty"`
 	// RanAlone means that this was the last active disk with current data, and that none has caught up with it since.
+	// If it is unknown which of two disks that was, both have the flag.
 	RanAlone bool `json:",omitempty"`
 	// CurrentUntil is when the replica was last made inactive before it had fallen behind a disk that RanAlone.
 	CurrentUntil time.Time `json:",omitzero"`

@@ -58,7 +58,7 @@ func powerOn(c *clustertest.Cluster, node string) {
 // expectN2AwaitsN1 checks that nobody can use the old data, also after a replacement would have been due.
 func expectN2AwaitsN1(t *testing.T, c *clustertest.Cluster, advice string) {
 	t.Helper()
-	time.Sleep(30 * time.Minute) // simulated time
+	time.Sleep(25 * time.Minute) // simulated time; twice that does not evict a node
 	expectNoWrites(t, c, "n2", "n3", "n4")
 	alert, _ := c.AlertAbout("I/O is suspended until the disk on n1")
 	if !strings.Contains(alert.Correction, advice) {
@@ -99,6 +99,7 @@ func TestStaleDiskAwaitsAPeerThatIsDeactivatedWhileOffline(t *testing.T) {
 		leaveN1Alone(c)
 		powerOff(c, "n1")
 		setActive(c, "activate", "n2")
+		expectN2AwaitsN1(t, c, "Start node 'n1'")
 		setActive(c, "deactivate", "n1")
 		expectN2AwaitsN1(t, c, "Start node 'n1'")
 		powerOn(c, "n1")
@@ -178,5 +179,61 @@ func TestDeactivationDoesNotStopAnApplication(t *testing.T) {
 		powerOn(c, "n2")
 		setActive(c, "deactivate", "n3", "n2")
 		c.WriteData("n1", "second")
+	})
+}
+
+// Either disk may be ahead, whichever is given up first.
+func TestOfflineDisksAwaitEachOther(t *testing.T) {
+	for _, order := range [][]string{{"n1", "n2"}, {"n2", "n1"}} {
+		t.Run(order[0]+" first", func(t *testing.T) {
+			withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+				powerOff(c, "n2")
+				leaveN1Alone(c)
+				powerOff(c, "n1")
+				for _, node := range order {
+					c.Must("PUT", "/v1/nodes/"+node+"/evict", nil)
+				}
+				powerOn(c, "n2")
+				c.Call("PUT", "/v1/nodes/n2/restore", nil)
+				time.Sleep(30 * time.Minute) // simulated time
+				expectNoWrites(t, c, "n2", "n3", "n4")
+				powerOn(c, "n1")
+				c.ExpectActionableError("DELETE", dataPath+"/resources/n1", nil, "last good replica")
+				expectNoWrites(t, c, "n2", "n3", "n4")
+				c.Must("PUT", "/v1/nodes/n1/restore", nil)
+				time.Sleep(time.Minute) // simulated time
+				c.ExpectReads("new", "n1", "n2")
+				c.WriteData("n2", "newer")
+				c.Must("DELETE", dataPath+"/resources/n1", nil)
+			})
+		})
+	}
+}
+
+func TestDiskThatFailedLastIsNotDeleted(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		powerOff(c, "n2")
+		leaveN1Alone(c)
+		powerOff(c, "n1")
+		setActive(c, "deactivate", "n2")
+		powerOn(c, "n1")
+		c.ExpectActionableError("DELETE", dataPath+"/resources/n1", nil, "last good replica")
+		c.Must("DELETE", "/v1/nodes/n2/lost", nil)
+		time.Sleep(time.Minute) // simulated time
+		c.ExpectReads("new", "n1")
+		c.WriteData("n1", "newer")
+	})
+}
+
+func TestLostNodeNoLongerDelaysTheLoneDisk(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		powerOff(c, "n2")
+		leaveN1Alone(c)
+		setActive(c, "deactivate", "n1")
+		c.Must("PUT", "/v1/nodes/n2/evict", nil)
+		setActive(c, "activate", "n1")
+		c.Must("DELETE", "/v1/nodes/n2/lost", nil)
+		time.Sleep(time.Minute) // simulated time
+		c.ExpectReads("new", "n1")
 	})
 }

@@ -99,8 +99,8 @@ func addQuorumGuards(w *model.World, d *model.Definition, r *model.Resource, out
 	// A volume that is being added has no UpToDate disk yet, and a disk that is being attached counts for itself.
 	isAdding := slices.ContainsFunc(out.Volumes, func(v link.DRBDVolume) bool { return v.Adding })
 	// Without the lone disk, nothing can be in use that either of them would interrupt.
-	lone := membership.LoneDisk(w, d.Name)
-	missesLoneDisk := lone != nil && lone.Inactive
+	isInactive := func(lone *model.Resource) bool { return lone.Inactive }
+	missesLoneDisk := slices.ContainsFunc(membership.LoneDisks(w, d.Name), isInactive)
 	isChanging := isAdding || r.Toggle != model.ToggleNone
 	if i < 0 || (isChanging && !missesLoneDisk) {
 		return

@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -74,7 +75,7 @@ func (f *Collector) addNoReplica(d *model.Definition) {
 	if !slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Deleting == nil }) {
 		return
 	}
-	for r := range f.World.Resources.Under(d.Name) {
+	for _, r := range slices.Concat(membership.LoneDisks(f.World, d.Name), replica.Replicas(f.World, d.Name)) {
 		if r.Inactive && r.Deleting == nil && r.Diskless == model.Diskful {
 			f.addInactive(r)
 			return

@@ -113,7 +113,7 @@ func (f *Collector) addAwaitedPeer(d *model.Definition, node string) {
 func (f *Collector) addAwaitedDisk(d *model.Definition, lone *model.Resource) {
 	f.Add("awaits disk "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical,
-			Message:    "I/O is suspended until the disk on " + lone.Node + " is active again.",
+			Message:    "I/O is suspended until the disk on " + lone.Node + " is back.",
 			Cause:      replica.LoneDiskCause(lone),
 			Correction: replica.AdviceToRun(f.World, lone),
 			Command:    "holdfast explain resource " + d.Name}

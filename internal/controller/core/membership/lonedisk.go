@@ -2,14 +2,14 @@ package membership
 
 import "github.com/holdfast-storage/holdfast/internal/shared/model"
 
-// LoneDisk returns the disk that may have data that all others are missing, or nil.
-func LoneDisk(w *model.World, definition string) *model.Resource {
+// LoneDisks returns the disks that may have data that all others are missing; see model.Resource.RanAlone.
+func LoneDisks(w *model.World, definition string) (disks []*model.Resource) {
 	for r := range w.Resources.Under(definition) {
 		if r.RanAlone && KeepsReplicatedDisk(r) {
-			return r
+			disks = append(disks, r)
 		}
 	}
-	return nil
+	return disks
 }
 
 // KeepsReplicatedDisk reports whether r has a disk of its own below DRBD, active or not, that is not being destroyed.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -21,40 +22,77 @@ func SetRanAlone(tx *model.Tx, r *model.Resource, ranAlone bool) {
 	tx.PutResource(&next)
 }
 
-// ActivationBlocker returns why an inactive replica must not be activated yet, or nil.
+// ActivationBlocker returns why an inactive replica must not be activated yet, or nil. The blocker is queued if it only
+// waits for a resync.
 func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
-	lone := membership.LoneDisk(w, r.Definition)
-	isInactiveDisk := r.Inactive && r.Diskless == model.Diskful
-	if !isInactiveDisk || lone == nil || lone.Node == r.Node {
+	if !r.Inactive || r.Diskless != model.Diskful {
 		return nil
 	}
-	replicas := Replicas(w, r.Definition)
-	i := slices.IndexFunc(replicas, func(o *model.Resource) bool {
-		return o.Node != lone.Node && (HasActiveDisk(o) || (IsAddingDisk(o) && !o.Inactive))
-	})
-	if i < 0 {
-		return nil
+	for _, lone := range membership.LoneDisks(w, r.Definition) {
+		for o := range w.Resources.Under(r.Definition) {
+			hasVote := HasActiveDisk(o) || (IsAddingDisk(o) && !o.Inactive)
+			// An empty replacement waits for quorum, which needs both lone disks.
+			isHarmless := o.Node == lone.Node || (r.RanAlone && StartsEmpty(o))
+			if hasVote && !isHarmless && r.Node != lone.Node {
+				return secondDiskBlocker(w, lone, o)
+			}
+		}
 	}
-	correction := AdviceToRun(w, lone)
-	if correction == "" {
-		correction = fmt.Sprintf("Wait until 'resource list -r %[2]s' shows node '%[1]s' as UpToDate, "+
-			"or run 'resource deactivate %[1]s %[2]s' first.", replicas[i].Node, r.Definition)
+	return nil
+}
+
+func secondDiskBlocker(w *model.World, lone, first *model.Resource) *Blocker {
+	deactivation := fmt.Sprintf("run 'resource deactivate %s %s' first.", first.Node, first.Definition)
+	b := &Blocker{Cause: LoneDiskCause(lone), Correction: AdviceToRun(w, lone)}
+	if b.Correction == "" {
+		b.IsQueued = true
+		b.Correction = fmt.Sprintf("Wait until 'resource list -r %s' shows node '%s' as UpToDate, or %s",
+			first.Definition, first.Node, deactivation)
+	} else if !first.RanAlone && len(membership.LoneDisks(w, lone.Definition)) > 1 {
+		b.Correction = "To activate the newer disks, " + deactivation
 	}
-	return Blocked(LoneDiskCause(lone), correction)
+	return b
 }
 
 // LoneDiskCause is the clause that explains why the other disks depend on the lone disk.
 func LoneDiskCause(lone *model.Resource) string {
-	return "the disk on node '" + lone.Node + "' was the last active one, and may have newer data"
+	return "the disk on node '" + lone.Node + "' may have been the last active one, and have newer data"
 }
 
-// AwaitedDisk returns the lone disk if another disk has no quorum because that one is inactive, and otherwise nil.
+// AwaitedDisk returns a lone disk that is inactive or offline while another disk has no quorum, or nil.
 func AwaitedDisk(w *model.World, definition string) *model.Resource {
-	lone := membership.LoneDisk(w, definition)
-	if lone == nil || !lone.Inactive || len(NodesWithoutQuorum(w, definition, "")) == 0 {
-		return nil
+	for _, lone := range membership.LoneDisks(w, definition) {
+		isAway := lone.Inactive || !w.Online(lone.Node)
+		if isAway && len(NodesWithoutQuorum(w, definition, "")) > 0 {
+			return lone
+		}
 	}
-	return lone
+	return nil
+}
+
+// DecideQuorum is drbd.DecideQuorum, except that quorum is on if an active disk would otherwise be usable before it has
+// been compared with a lone disk. If quorum is already off and the lone disk is active, the satellite sees to that.
+func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
+	decision, isOn := drbd.DecideQuorum(in), in.Current == drbd.QuorumMajority
+	if decision.Value != drbd.QuorumOff || in.SetBy == drbd.QuorumByUser {
+		return decision
+	}
+	for _, lone := range membership.LoneDisks(w, in.Resource) {
+		mayBeOlder := func(r *model.Resource) bool { return r != lone && HasActiveDisk(r) && !IsInconsistent(w, r) }
+		if (lone.Inactive || isOn) && slices.ContainsFunc(Replicas(w, in.Resource), mayBeOlder) {
+			return drbd.QuorumDecision{Value: drbd.QuorumMajority, Changed: !isOn,
+				Reason: "Quorum of resource '" + in.Resource + "' is majority: " + LoneDiskCause(lone) + "."}
+		}
+	}
+	return decision
+}
+
+// IsInconsistent reports whether a volume of r was last reported as Inconsistent.
+func IsInconsistent(w *model.World, r *model.Resource) bool {
+	st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
+	return isKnown && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+		return v.DiskState == drbd.DiskInconsistent
+	})
 }
 
 // AdviceToRun says how to get a replica running. It returns "" if the replica is active and its node is online.
@@ -93,7 +131,7 @@ func IsActivationDeferred(r *model.Resource) bool { return r.Props[keyActivation
 func setInactive(tx *model.Tx, r *model.Resource, isInactive bool) *model.Resource {
 	next := *r
 	next.Inactive = isInactive
-	if lone := membership.LoneDisk(tx.World, r.Definition); isInactive && !r.Inactive && lone == nil {
+	if isInactive && !r.Inactive && len(membership.LoneDisks(tx.World, r.Definition)) == 0 {
 		next.CurrentUntil = tx.Now
 	}
 	next.Props = WithProp(next.Props, keyActivationDeferred, "")

@@ -2,7 +2,6 @@ package resource
 
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -23,8 +22,9 @@ func activateNow(tx *model.Tx, res *model.Resource) error {
 // when a script activates all disks.
 func awaitsResync(w *model.World, r *route.Request) bool {
 	_, res, err := find(w, r)
-	if err != nil || replica.ActivationBlocker(w, res) == nil {
+	if err != nil {
 		return false
 	}
-	return replica.AdviceToRun(w, membership.LoneDisk(w, res.Definition)) == ""
+	b := replica.ActivationBlocker(w, res)
+	return b != nil && b.IsQueued
 }

@@ -301,7 +301,7 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 	if len(in.Members) == 0 {
 		return nil
 	}
-	q := drbd.DecideQuorum(in)
+	q := replica.DecideQuorum(w, in)
 	out := []v1.Explanation{{
 		Object:   "quorum of " + describe.DefinitionName(d.Name),
 		Desired:  q.Value,
