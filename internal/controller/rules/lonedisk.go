@@ -45,7 +45,7 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 	if only != nil && !mayBeBehind(tx, d, only) {
 		return []*model.Resource{only}
 	}
-	isSource := func(r *model.Resource) bool { return !r.Inactive && !replica.IsInconsistent(tx.World, r) }
+	isSource := func(r *model.Resource) bool { return !r.Inactive && !replica.IsIncomplete(tx.World, r) }
 	if only == nil && slices.ContainsFunc(disks, isSource) {
 		return nil
 	}
@@ -57,7 +57,7 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 func disksInDoubt(tx *model.Tx, disks []*model.Resource, only *model.Resource) (out []*model.Resource) {
 	for _, r := range disks {
 		old, existed := tx.Base().Resources.Get(r.Definition, r.Node)
-		hasJustLeft := existed && !old.Inactive && r.Inactive && !replica.IsInconsistent(tx.World, r)
+		hasJustLeft := existed && !old.Inactive && r.Inactive && !replica.IsIncomplete(tx.World, r)
 		if hasJustLeft && replica.HasQuorum(tx.Base(), old) {
 			return []*model.Resource{r}
 		}
@@ -86,7 +86,7 @@ func onlyActiveDisk(w *model.World, d *model.Definition) (only *model.Resource) 
 			continue
 		case r.Inactive:
 			hasInactive = true
-		case replica.IsInconsistent(w, r):
+		case replica.IsIncomplete(w, r):
 			continue
 		case only != nil:
 			return nil
@@ -107,7 +107,7 @@ func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
 		return true
 	}
 	st, isCurrent := replica.CurrentStatus(w, lone)
-	isRunning := !lone.Inactive && w.Online(lone.Node)
+	isRunning := !lone.Inactive && w.Online(lone.Node) && !hasSkipDisk(lone)
 	if !isRunning || !isCurrent || st.DRBD == nil {
 		return false
 	}

@@ -35,7 +35,9 @@ func hideDiskFromAllNodes(tx *model.Tx, r *model.Resource) {
 	pendingEmpty := isPendingDiskful(r) && replica.StartsEmpty(r)
 	notVisibleYet := justRequested || !membership.IsDiskVisible(r)
 	canHide := notVisibleYet || joinsWithDisk
-	mustHide := pendingEmpty && canHide && endangersQuorum(tx.World, r)
+	// A replica that is already connected has its vote as soon as its disk is visible, which cannot be undone.
+	mustHide := pendingEmpty && canHide &&
+		(endangersQuorum(tx.World, r) || (!joinsWithDisk && isQuorumUnknown(tx.World, r)))
 	next, m := *r, r.DRBD.Membership
 	m.DiskHiddenFrom = hiddenFromList(mustHide, m.DiskHiddenFrom)
 	if mustHide && joinsWithDisk && !replica.IsPartitioned(tx.World, r.Definition, r.Node) {
@@ -54,6 +56,30 @@ func endangersQuorum(w *model.World, r *model.Resource) bool {
 		return true
 	}
 	return len(replica.NodesWithoutQuorum(w, r.Definition, r.Node))+len(replica.NodesLosingQuorum(w, r)) > 0
+}
+
+// isQuorumUnknown reports whether no disk is there to confirm quorum. While the disk of r is hidden, it is enough that
+// one that may be running has no report, as after the restart of its satellite or of the controller.
+func isQuorumUnknown(w *model.World, r *model.Resource) bool {
+	if len(replica.MissingSources(w, r)) > 0 {
+		return true
+	}
+	if membership.IsDiskVisible(r) {
+		return false
+	}
+	return slices.ContainsFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
+		if !replica.HasActiveDisk(o) || membership.IsJoining(o) {
+			return false
+		}
+		if !w.Online(o.Node) {
+			isWitness := func(peer *model.Resource) bool {
+				return hasQuorateDisk(w, peer) && replica.IsConnected(w, peer.Definition, peer.Node, o.Node)
+			}
+			return !replica.IsUnreachable(w, o) && !slices.ContainsFunc(replica.Replicas(w, r.Definition), isWitness)
+		}
+		st, isKnown := w.ResourceStatus.Get(o.Definition, o.Node)
+		return !isKnown || (st.DRBD == nil && st.Progress == model.ProgressWorking)
+	})
 }
 
 // hideDisksFromUnreachableNodes keeps an empty disk out of the DRBD configuration of unreachable diskful

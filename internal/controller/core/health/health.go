@@ -150,6 +150,9 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 	if h.State == StateUnavailable {
 		h.State = stateWithoutUsableReplica(h)
 	}
+	if h.State == StateHealthy && replica.AwaitedDisk(w, d.Name) != nil {
+		h.State = StateDegraded
+	}
 	if h.State == StateHealthy && replica.HasUnfinishedVolume(w, d) {
 		h.State = StateCreating
 	}

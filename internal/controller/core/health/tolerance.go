@@ -115,7 +115,7 @@ func (f *Collector) addAwaitedDisk(d *model.Definition, lone *model.Resource) {
 		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical,
 			Message:    "I/O is suspended until the disk on " + lone.Node + " is back.",
 			Cause:      replica.LoneDiskCause(lone),
-			Correction: replica.AdviceToRun(f.World, lone),
+			Correction: replica.AdviceToResume(f.World, lone),
 			Command:    "holdfast explain resource " + d.Name}
 	})
 }

@@ -105,6 +105,28 @@ func NodesWithoutQuorum(w *model.World, definition, except string) []string {
 	return out
 }
 
+// MissingSources returns the nodes of the other disks if none of them is online with quorum, and they may differ. An
+// empty disk must not join then, because it would give a majority to whichever of them returns first.
+func MissingSources(w *model.World, r *model.Resource) (nodes []string) {
+	for o := range w.Resources.Under(r.Definition) {
+		if o.Node != r.Node && membership.KeepsReplicatedDisk(o) && o.Created != nil {
+			nodes = append(nodes, o.Node)
+		}
+	}
+	if len(nodes) < 2 || hasQuorateDisk(w, r.Definition, r.Node) {
+		return nil
+	}
+	return nodes
+}
+
+// hasQuorateDisk reports whether a disk is online and has reported that it has quorum, or that quorum is off.
+func hasQuorateDisk(w *model.World, definition, except string) bool {
+	return slices.ContainsFunc(onlineDiskful(w, definition, except), func(r *model.Resource) bool {
+		st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
+		return isKnown && ReportsQuorum(st)
+	})
+}
+
 // IsPartitioned reports whether some diskful nodes have no quorum while others may have it. A replica that
 // connects to both partitions at once could read stale data.
 func IsPartitioned(w *model.World, definition, except string) bool {
@@ -174,6 +196,9 @@ func StartsEmpty(r *model.Resource) bool {
 func BlockingNodes(w *model.World, r *model.Resource) (unaware, withoutQuorum []string) {
 	if StartsEmpty(r) {
 		withoutQuorum = append(NodesWithoutQuorum(w, r.Definition, r.Node), onlineNodesWithDiskHidden(w, r)...)
+		if len(withoutQuorum) == 0 {
+			withoutQuorum = MissingSources(w, r)
+		}
 		slices.Sort(withoutQuorum)
 		withoutQuorum = slices.Compact(withoutQuorum)
 	}

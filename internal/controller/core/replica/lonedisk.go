@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // keyActivationDeferred marks an inactive replica that is activated as soon as it has no ActivationBlocker.
@@ -32,7 +33,8 @@ func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
 		for o := range w.Resources.Under(r.Definition) {
 			hasVote := HasActiveDisk(o) || (IsAddingDisk(o) && !o.Inactive)
 			// An empty replacement waits for quorum, which needs both lone disks.
-			isHarmless := o.Node == lone.Node || (r.RanAlone && StartsEmpty(o))
+			// The vote of a failed disk is withheld from older ones by its isolation.
+			isHarmless := o.Node == lone.Node || (r.RanAlone && StartsEmpty(o)) || prop.IsTrue(o.Props[KeySkipDisk])
 			if hasVote && !isHarmless && r.Node != lone.Node {
 				return secondDiskBlocker(w, lone, o)
 			}
@@ -43,7 +45,7 @@ func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
 
 func secondDiskBlocker(w *model.World, lone, first *model.Resource) *Blocker {
 	deactivation := fmt.Sprintf("run 'resource deactivate %s %s' first.", first.Node, first.Definition)
-	b := &Blocker{Cause: LoneDiskCause(lone), Correction: AdviceToRun(w, lone)}
+	b := &Blocker{Cause: LoneDiskCause(lone), Correction: adviceToRun(w, lone)}
 	if b.Correction == "" {
 		b.IsQueued = true
 		b.Correction = fmt.Sprintf("Wait until 'resource list -r %s' shows node '%s' as UpToDate, or %s",
@@ -59,15 +61,27 @@ func LoneDiskCause(lone *model.Resource) string {
 	return "the disk on node '" + lone.Node + "' may have been the last active one, and have newer data"
 }
 
-// AwaitedDisk returns a lone disk that is inactive or offline while another disk has no quorum, or nil.
+// AwaitedDisk returns a lone disk that is inactive or offline while another disk has no quorum or cannot start, or nil.
 func AwaitedDisk(w *model.World, definition string) *model.Resource {
 	for _, lone := range membership.LoneDisks(w, definition) {
-		isAway := lone.Inactive || !w.Online(lone.Node)
-		if isAway && len(NodesWithoutQuorum(w, definition, "")) > 0 {
+		isAway := lone.Inactive || (!w.Online(lone.Node) && IsUnreachable(w, lone))
+		isWaiting := func(r *model.Resource) bool {
+			isUnusable := isWithoutQuorum(w, r) || membership.IsJoining(r)
+			return r != lone && HasActiveDisk(r) && w.Online(r.Node) && isUnusable
+		}
+		if isAway && slices.ContainsFunc(Replicas(w, definition), isWaiting) {
 			return lone
 		}
 	}
 	return nil
+}
+
+// AdviceToResume returns the next step that brings an AwaitedDisk back.
+func AdviceToResume(w *model.World, lone *model.Resource) string {
+	if b := ActivationBlocker(w, lone); b != nil {
+		return b.Correction
+	}
+	return adviceToRun(w, lone)
 }
 
 // DecideQuorum is drbd.DecideQuorum, except that quorum is on if an active disk would otherwise be usable before it has
@@ -77,8 +91,12 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 	if decision.Value != drbd.QuorumOff || in.SetBy == drbd.QuorumByUser {
 		return decision
 	}
+	if isOn && isMinorityLeft(w, in.Resource) {
+		return drbd.QuorumDecision{Value: drbd.QuorumMajority,
+			Reason: "Quorum of resource '" + in.Resource + "' stays majority: the disks that are online may be behind."}
+	}
 	for _, lone := range membership.LoneDisks(w, in.Resource) {
-		mayBeOlder := func(r *model.Resource) bool { return r != lone && HasActiveDisk(r) && !IsInconsistent(w, r) }
+		mayBeOlder := func(r *model.Resource) bool { return r != lone && HasActiveDisk(r) && !IsIncomplete(w, r) }
 		if (lone.Inactive || isOn) && slices.ContainsFunc(Replicas(w, in.Resource), mayBeOlder) {
 			return drbd.QuorumDecision{Value: drbd.QuorumMajority, Changed: !isOn,
 				Reason: "Quorum of resource '" + in.Resource + "' is majority: " + LoneDiskCause(lone) + "."}
@@ -87,16 +105,27 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 	return decision
 }
 
-// IsInconsistent reports whether a volume of r was last reported as Inconsistent.
-func IsInconsistent(w *model.World, r *model.Resource) bool {
+// isMinorityLeft reports whether a disk is inactive, another one is offline, and none is known to have quorum. The
+// missing disks may then have been written without the others.
+func isMinorityLeft(w *model.World, definition string) bool {
+	isOffline := func(r *model.Resource) bool { return HasActiveDisk(r) && !w.Online(r.Node) }
+	return len(membership.InactiveVoters(w, definition)) > 0 &&
+		slices.ContainsFunc(Replicas(w, definition), isOffline) && !hasQuorateDisk(w, definition, "")
+}
+
+// IsIncomplete reports whether the disk of r is detached after a failure, or was last reported as Inconsistent.
+func IsIncomplete(w *model.World, r *model.Resource) bool {
+	if prop.IsTrue(r.Props[KeySkipDisk]) {
+		return true
+	}
 	st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
 	return isKnown && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
 		return v.DiskState == drbd.DiskInconsistent
 	})
 }
 
-// AdviceToRun says how to get a replica running. It returns "" if the replica is active and its node is online.
-func AdviceToRun(w *model.World, r *model.Resource) string {
+// adviceToRun says how to get a replica running. It returns "" if the replica is active and its node is online.
+func adviceToRun(w *model.World, r *model.Resource) string {
 	n, exists := w.Nodes.Get(r.Node)
 	switch {
 	case exists && n.Evicted:

@@ -74,7 +74,7 @@ func explainWarnings(w *model.World, d *model.Definition, r *model.Resource) (mi
 		return "", "", ""
 	}
 	if lone := replica.AwaitedDisk(w, d.Name); lone != nil {
-		return "a connection to node '" + lone.Node + "'", replica.LoneDiskCause(lone), replica.AdviceToRun(w, lone)
+		return "a connection to node '" + lone.Node + "'", replica.LoneDiskCause(lone), replica.AdviceToResume(w, lone)
 	}
 	if st.DRBD.AwaitsPeer {
 		return "a connection to another diskful node", "the node has started alone, and its peer may have newer data",
