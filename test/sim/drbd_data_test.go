@@ -267,20 +267,20 @@ func (d *dataTracker) checkStaleRead(
 // active disk. A node that has not applied this setting yet can be used on its own.
 func (s *simulation) hasMajorityQuorumEverywhere(resource string) bool {
 	for _, r := range replica.Replicas(s.watcher.world(), resource) {
-		if replica.HasActiveDisk(r) && !s.machines[r.Node].hasMajorityQuorum(resource) {
+		if replica.HasActiveDisk(r) && !s.machines[r.Node].hasQuorumOption(resource, "majority") {
 			return false
 		}
 	}
 	return true
 }
 
-func (m *machine) hasMajorityQuorum(resource string) bool {
+func (m *machine) hasQuorumOption(resource, value string) bool {
 	if m == nil {
 		return false
 	}
 	// The satellite keeps the last resource file that DRBD has accepted in .backup.
 	accepted, _ := m.Machine.Observer().ReadFile(context.Background(), resDir+"/.backup/"+resource+".res")
-	return strings.Contains(string(accepted), "quorum majority")
+	return strings.Contains(string(accepted), "quorum "+value)
 }
 
 // resourceFile returns the DRBD resource file of a resource on the host.

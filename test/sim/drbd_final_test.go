@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,6 +22,15 @@ func (m *machine) glob(pattern string) []string {
 	must(err)
 	slices.Sort(files)
 	return files
+}
+
+// wantedQuorum returns the option that implements majority quorum on the node of r. A diskless node does not know the
+// vote of an inactive disk, so it must take its quorum from a disk.
+func wantedQuorum(w *model.World, r *model.Resource) string {
+	if r.Diskless != model.Diskful && len(membership.InactiveVoters(w, r.Definition)) > 0 {
+		return "32"
+	}
+	return "majority"
 }
 
 // replicationWaitReason returns why the replication of a ready replica has not reached its final state, or ""
@@ -46,7 +56,7 @@ func (s *simulation) replicationWaitReason(w *model.World, r *model.Resource, st
 	case len(d.DRBD.FormerPeers) > 0 && !hasInactiveDisk(w, d.Name) && !hasInactiveMetadata(w, d.Name):
 		return fmt.Sprintf("the nodes have not forgotten the former peers %v", d.DRBD.FormerPeers)
 	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 &&
-		!s.machines[r.Node].hasMajorityQuorum(d.Name):
+		!s.machines[r.Node].hasQuorumOption(d.Name, wantedQuorum(w, r)):
 		return "majority quorum is not configured yet"
 	case r.DRBD.RepairRequested != nil && !hasInactiveDisk(w, d.Name): // with an inactive disk, linksWaitReason decides
 		return "it has not rejoined its peers"
