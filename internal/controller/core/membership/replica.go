@@ -76,7 +76,7 @@ func IsDiskless(r *model.Resource) bool {
 // release until its peers have the data. Its instruction includes everything it needs to keep using that
 // disk.
 func MayRetainDisk(r *model.Resource) bool {
-	return r.Toggle == model.ToggleRemoving || (r.Toggle == model.ToggleAddRequested && r.DiskRemovalCount > 0)
+	return r.Toggle == model.ToggleRemoving || (r.Toggle == model.ToggleAddRequested && r.MayHaveFormerDisk)
 }
 
 // IsFullyDiskless reports whether r is diskless and has no former disk that it may have to retain.
