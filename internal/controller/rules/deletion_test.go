@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -119,5 +120,33 @@ func TestTakeOverEndsWithTheReport(t *testing.T) {
 	if updated := desired.Resource(w, r); updated.Fingerprint != instruction.Fingerprint ||
 		updated.Volumes[0].TakeOver {
 		t.Errorf("the instruction changed when the grant ended: %+v", updated)
+	}
+}
+
+// A report from the time of the deferral must not pass for one about the volumes that are created again.
+func TestCanceledDeletionNeedsANewReport(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	c.addDisks("n0", "n1", "n2")
+	c.settle()
+	for _, node := range []string{"n0", "n1", "n2"} {
+		c.setOnline(node, false)
+	}
+	c.delete("n2")
+	c.setOnline("n2", true)
+	c.report("n2", "UpToDate")
+	if !membership.IsDeletionDeferred(c.replica("n2")) {
+		t.Fatal("the deletion is not deferred")
+	}
+	for _, node := range []string{"n0", "n1"} {
+		c.setOnline(node, true)
+		c.report(node, "UpToDate")
+	}
+	c.reportLink("n2", "n0", "Connected")
+	if !membership.IsLeaving(c.replica("n2")) {
+		t.Fatal("the deletion has not begun")
+	}
+	c.add("n2", model.Diskful)
+	if c.replica("n2").Volumes[0].Created {
+		t.Error("the node may have destroyed the volume, but may not create it again")
 	}
 }

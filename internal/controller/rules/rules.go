@@ -152,12 +152,13 @@ func isMetadataReady(r *model.Resource, vs *model.VolumeStatus) bool {
 // the deletion is canceled, the satellite may have to recreate volumes that it has already destroyed.
 //
 // A deletion that is deferred after it has begun counts as well. Otherwise, once it resumes, a late report about
-// the first attempt would remove the record of a replica that the satellite has recreated in the meantime.
+// the first attempt would remove the record of a replica that the satellite has recreated in the meantime. So does the
+// end of a deferral: if the deletion is canceled later, a report from before must not confirm the destroyed volumes.
 func recordDeletion(tx *model.Tx, r *model.Resource) {
 	deletions := 1
 	if old, ok := tx.Base().Resources.Get(r.Definition, r.Node); ok && old.UUID == r.UUID {
-		isDeferredAgain := membership.IsDeletionDeferred(r) && !membership.IsDeletionDeferred(old)
-		if old.Deleting != nil && !isDeferredAgain {
+		hasChangedPhase := membership.IsDeletionDeferred(r) != membership.IsDeletionDeferred(old)
+		if old.Deleting != nil && !hasChangedPhase {
 			return
 		}
 		deletions = old.DeletionCount + 1
