@@ -55,7 +55,7 @@ func powerOn(c *clustertest.Cluster, node string) {
 	time.Sleep(time.Minute) // simulated time
 }
 
-// expectN2AwaitsN1 checks that nobody can use the old data, also after a replacement would have been due.
+// expectN2AwaitsN1 checks that no node can use the old data, also after a replacement would have been due.
 func expectN2AwaitsN1(t *testing.T, c *clustertest.Cluster, advice string) {
 	t.Helper()
 	time.Sleep(25 * time.Minute) // simulated time; twice that does not evict a node
