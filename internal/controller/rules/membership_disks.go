@@ -68,7 +68,7 @@ func isQuorumUnknown(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	return slices.ContainsFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
-		if !replica.HasActiveDisk(o) || membership.IsJoining(o) {
+		if !replica.HasActiveDisk(o) || membership.IsJoining(o) || len(o.Volumes) == 0 {
 			return false
 		}
 		if !w.Online(o.Node) {
@@ -78,7 +78,7 @@ func isQuorumUnknown(w *model.World, r *model.Resource) bool {
 			return !replica.IsUnreachable(w, o) && !slices.ContainsFunc(replica.Replicas(w, r.Definition), isWitness)
 		}
 		st, isKnown := w.ResourceStatus.Get(o.Definition, o.Node)
-		return !isKnown || (st.DRBD == nil && st.Progress == model.ProgressWorking)
+		return !isKnown || (st.DRBD == nil && st.Progress != model.ProgressFailed)
 	})
 }
 

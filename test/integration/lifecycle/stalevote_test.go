@@ -124,3 +124,27 @@ func TestStaleDiskAwaitsOneOfTwoOfflinePeers(t *testing.T) {
 		c.WriteData("n3", "newer")
 	})
 }
+
+// The report of a replica that is still down does not mention a missing quorum either.
+func TestEmptyDiskKeepsWaitingForAReactivatedDisk(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		powerOff(c, "n2")
+		leaveN1Alone(c)
+		powerOff(c, "n1")
+		powerOn(c, "n2")
+		setActive(c, "deactivate", "n1")
+		c.Call("POST", dataPath+"/resources/n4/make-available", map[string]any{"diskful": true})
+		setActive(c, "deactivate", "n2")
+		setActive(c, "activate", "n2")
+		expectNoWrites(t, c, "n2", "n3", "n4")
+		c.PowerOff("n2", "n3")
+		c.StopController()
+		c.StartController()
+		c.PowerOn("n3", "n2")
+		expectN2AwaitsN1(t, c, "Start node 'n1'")
+		powerOn(c, "n1")
+		setActive(c, "activate", "n1")
+		time.Sleep(time.Minute) // simulated time
+		c.ExpectReads("new", "n1", "n2", "n4")
+	})
+}

@@ -108,6 +108,10 @@ func NodesWithoutQuorum(w *model.World, definition, except string) []string {
 // MissingSources returns the nodes of the other disks if none of them is online with quorum, and they may differ. An
 // empty disk must not join then, because it would give a majority to whichever of them returns first.
 func MissingSources(w *model.World, r *model.Resource) (nodes []string) {
+	hasData := func(vd model.VolumeDefinition) bool { return vd.Initialized && vd.Deleting == nil }
+	if d, exists := w.Definitions.Get(r.Definition); !exists || !slices.ContainsFunc(d.Volumes, hasData) {
+		return nil
+	}
 	for o := range w.Resources.Under(r.Definition) {
 		if o.Node != r.Node && membership.KeepsReplicatedDisk(o) && o.Created != nil {
 			nodes = append(nodes, o.Node)
@@ -119,11 +123,11 @@ func MissingSources(w *model.World, r *model.Resource) (nodes []string) {
 	return nodes
 }
 
-// hasQuorateDisk reports whether a disk is online and has reported that it has quorum, or that quorum is off.
+// hasQuorateDisk reports whether an online node has reported an attached disk that has quorum or needs none.
 func hasQuorateDisk(w *model.World, definition, except string) bool {
 	return slices.ContainsFunc(onlineDiskful(w, definition, except), func(r *model.Resource) bool {
 		st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
-		return isKnown && ReportsQuorum(st)
+		return isKnown && st.DRBD != nil && slices.ContainsFunc(st.Volumes, IsAttached) && ReportsQuorum(st)
 	})
 }
 
