@@ -124,7 +124,7 @@ func TestTakeOverEndsWithTheReport(t *testing.T) {
 }
 
 // A report from the time of the deferral must not pass for one about the volumes that are created again.
-func TestCanceledDeletionNeedsANewReport(t *testing.T) {
+func TestCanceledDeletionNeedsAFreshReport(t *testing.T) {
 	c := newCluster(t, 3, 3)
 	c.addDisks("n0", "n1", "n2")
 	c.settle()
