@@ -382,3 +382,27 @@ func TestAdditionStartsOverIfItsSourceReturnsUnconnected(t *testing.T) {
 		}
 	})
 }
+
+func TestWithdrawnVolumeBecomesTheOnlyOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		placeOnFirstNodes(c, "two")
+		c.Node("n2").Machine.Fill("/pool", 0)
+		c.Call("POST", dataPath+"/volume-definitions?wait=5s",
+			map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
+		c.Node("n1").Disconnect()
+		time.Sleep(time.Minute) // simulated time; the controller does not learn of the withdrawal
+		c.Must("DELETE", dataPath+"/volume-definitions/0?wait=false", nil)
+		c.Node("n2").Machine.Fill("/pool", 32<<30)
+		c.Node("n1").AllowConnections()
+		time.Sleep(20 * time.Minute)
+		if err := c.Node("n1").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "new"); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Node("n2").DRBD.Inspect("data", 1).Data; got != "new" {
+			t.Errorf("the disk of n2 has %q", got)
+		}
+		c.ExpectAlerts()
+	})
+}

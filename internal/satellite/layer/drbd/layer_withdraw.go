@@ -51,9 +51,14 @@ func (l *Layer) withdrawBlankVolumes(r *link.Resource, w *DesiredState, o *Obser
 		}
 		waiting = append(waiting, fmt.Sprintf("Volume %d is waiting for the other nodes to add it.", v.Number))
 	}
-	w.Resource.Volumes = slices.DeleteFunc(w.Resource.Volumes, func(v Volume) bool {
-		return slices.Contains(w.Withdrawn, v.Number)
-	})
+	isWithdrawn := func(v Volume) bool { return slices.Contains(w.Withdrawn, v.Number) }
+	others := slices.DeleteFunc(slices.Clone(w.Resource.Volumes), isWithdrawn)
+	if len(others) == 0 {
+		// The volumes whose failover the withdrawal protected have been deleted.
+		w.Withdrawn = nil
+		return waiting
+	}
+	w.Resource.Volumes = others
 	return waiting
 }
 
