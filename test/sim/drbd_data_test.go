@@ -110,9 +110,8 @@ func (d *dataTracker) addPending(keys []string, delta int) {
 	}
 }
 
-// noteLastReplicaLoss relaxes the checks for the volumes that have no UpToDate replica left after a deletion
-// or deactivation. The user has asked for that, so missing or stale data is then not a violation. p holds the
-// segments of the request path.
+// noteLastReplicaLoss relaxes the checks for the volumes that have no UpToDate replica left after a deletion.
+// The user has asked for that, so missing data is then not a violation. p holds the segments of the request path.
 func (d *dataTracker) noteLastReplicaLoss(o op, p []string, volume int) {
 	w := d.s.watcher.world()
 	for def := range w.Definitions.All {
@@ -128,8 +127,6 @@ func (d *dataTracker) noteLastReplicaLoss(o op, p []string, volume int) {
 			}
 			if removed {
 				d.abandon(vd.UUID)
-			} else if len(p) > 4 && p[4] == "deactivate" && d.countUpToDate(w, def, vd) == 0 {
-				d.allowStale(vd.UUID)
 			}
 		}
 	}
@@ -140,14 +137,6 @@ func (d *dataTracker) abandon(uuid string) {
 	defer d.mu.Unlock()
 	d.abandoned[uuid] = true
 	delete(d.latest, uuid)
-}
-
-// allowStale records that a user has deactivated the last UpToDate replica, so the other replicas may
-// legitimately serve older data.
-func (d *dataTracker) allowStale(uuid string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.writtenWithQuorum[uuid] = false
 }
 
 // countUpToDate counts the replicas of a volume that are UpToDate, hold the latest value and are not about to
