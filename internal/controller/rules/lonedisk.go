@@ -124,7 +124,7 @@ func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
 // resumeActivations activates the replicas that had to wait for a lone disk.
 func resumeActivations(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
-		isDue := replica.IsActivationDeferred(r) && r.Deleting == nil
+		isDue := replica.IsActivationDeferred(r) && !membership.IsLeaving(r)
 		if isDue && replica.ActivationBlocker(tx.World, r) == nil {
 			replica.Activate(tx, r)
 		}

@@ -19,9 +19,10 @@ func setDeletionDeferred(tx *model.Tx, r *model.Resource, deferred bool) {
 	switch wasDeferred := m.Stage == model.StageDeletionDeferred; {
 	case deferred && !wasDeferred:
 		m.Stage = model.StageDeletionDeferred
-		next := *r
-		next.Inactive = false // only a running replica can be a sync source
-		storeMembership(tx, &next, m)
+		if r.Inactive {
+			r, _ = replica.Activate(tx, r) // only a running replica can be a sync source; a blocker only delays that
+		}
+		storeMembership(tx, r, m)
 	case !deferred && wasDeferred:
 		m.Stage = model.StageMember
 		storeMembership(tx, r, m)
