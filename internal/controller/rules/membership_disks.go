@@ -73,7 +73,7 @@ func isQuorumUnknown(w *model.World, r *model.Resource) bool {
 		}
 		if !w.Online(o.Node) {
 			isWitness := func(peer *model.Resource) bool {
-				return hasQuorateDisk(w, peer) && replica.IsConnected(w, peer.Definition, peer.Node, o.Node)
+				return isUpToDateWithQuorum(w, peer) && replica.IsConnected(w, peer.Definition, peer.Node, o.Node)
 			}
 			return !replica.IsUnreachable(w, o) && !slices.ContainsFunc(replica.Replicas(w, r.Definition), isWitness)
 		}

@@ -90,15 +90,16 @@ func keepsQuorumWith(w *model.World, r *model.Resource, node string, wasProven b
 		func(o *model.Resource) bool { return sameNode(o, disk) })
 	if !hasFinalReport(w, disk) {
 		return wasProven && !slices.ContainsFunc(others, func(o *model.Resource) bool {
-			isWitness := hasQuorateDisk(w, o) || (sameNode(o, r) && hasFinalReport(w, r))
+			isWitness := isUpToDateWithQuorum(w, o) || (sameNode(o, r) && hasFinalReport(w, r))
 			return isWitness && !replica.IsConnected(w, o.Definition, o.Node, node)
 		})
 	}
 	hasPartner := slices.ContainsFunc(others, func(o *model.Resource) bool {
 		isSilent := holdsData(o) && !hasFinalReport(w, o)
-		return replica.IsConnected(w, o.Definition, node, o.Node) && (hasQuorateDisk(w, o) || (wasProven && isSilent))
+		isCurrent := isUpToDateWithQuorum(w, o) || (wasProven && isSilent)
+		return isCurrent && replica.IsConnected(w, o.Definition, node, o.Node)
 	})
-	return hasPartner && hasQuorateDisk(w, disk) && replica.IsConnected(w, r.Definition, node, r.Node)
+	return hasPartner && isUpToDateWithQuorum(w, disk) && replica.IsConnected(w, r.Definition, node, r.Node)
 }
 
 // hasFinalReport reports whether the node of r is online, has reported on r, and is not changing it.
@@ -107,8 +108,8 @@ func hasFinalReport(w *model.World, r *model.Resource) bool {
 	return ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
 }
 
-// hasQuorateDisk reports whether r is known to be UpToDate and to have quorum.
-func hasQuorateDisk(w *model.World, r *model.Resource) bool {
+// isUpToDateWithQuorum reports whether r is known to be UpToDate and to have quorum.
+func isUpToDateWithQuorum(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	return ok && holdsData(r) && replica.IsUpToDate(w, r) && replica.ReportsQuorum(st)
 }

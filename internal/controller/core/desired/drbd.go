@@ -98,7 +98,7 @@ func addQuorumGuards(w *model.World, d *model.Definition, r *model.Resource, out
 	i := slices.IndexFunc(out.Options, func(o link.DRBDOption) bool { return o.Name == "quorum" })
 	// A volume that is being added has no UpToDate disk yet, and a disk that is being attached counts for itself.
 	isAdding := slices.ContainsFunc(out.Volumes, func(v link.DRBDVolume) bool { return v.Adding })
-	// Without the lone disk, nothing can be in use that either of them would interrupt.
+	// While the lone disk is inactive, nothing is in use, so the guard cannot interrupt I/O during those changes.
 	isInactive := func(lone *model.Resource) bool { return lone.Inactive }
 	missesLoneDisk := slices.ContainsFunc(membership.LoneDisks(w, d.Name), isInactive)
 	isChanging := isAdding || r.Toggle != model.ToggleNone
