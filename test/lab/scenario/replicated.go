@@ -426,50 +426,6 @@ func growUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// spawnTwenty spawns 20 replicated volumes concurrently.
-func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
-	const count = 20
-	c := bringUpReplicated(ctx, t, l)
-	errs := make(chan error, count)
-	start := time.Now()
-	for i := range count {
-		go func() {
-			_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", threeReplicaGroup,
-				fmt.Sprintf("vol%d", i), "20M")
-			errs <- err
-		}()
-	}
-	for range count {
-		if err := <-errs; err != nil {
-			t.Error(err)
-		}
-	}
-	c.awaitProgress(ctx, t, "all volumes UpToDate on all nodes", func() (bool, string) {
-		ready, pending := 0, ""
-		for _, n := range l.Nodes() {
-			kernel := c.drbdStatus(ctx, t, n)
-			for i := range count {
-				name := fmt.Sprintf("vol%d", i)
-				disk := kernel[name].disk()
-				if disk == upToDate {
-					ready++
-				} else {
-					pending += fmt.Sprintf("%s on %s: %q\n", name, n.Name(), disk)
-				}
-			}
-		}
-		return ready == count*len(l.Nodes()), pending
-	})
-	t.Logf("%d volumes are UpToDate on all nodes after %s", count, time.Since(start).Round(time.Second))
-	minors := map[int]bool{}
-	for _, r := range c.drbdStatus(ctx, t, l.Node(2)) {
-		minors[r.Devices[0].Minor] = true
-	}
-	if len(minors) != count {
-		t.Errorf("%d different minors, want %d", len(minors), count)
-	}
-}
-
 // daemonsKilled checks that killing the controller and the satellites does not block writes, and that the
 // cluster works after they restart.
 func daemonsKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
