@@ -256,6 +256,9 @@ func (d *DRBD) delMinor(v *drbdVol) *hostio.Result {
 	delete(v.res.vols, v.nr)
 	for _, l := range v.res.links {
 		delete(l.vols, v.nr)
+		if p := l.peer(); p != nil && p.vols[v.nr].hasDisk() {
+			l.unaware = append(l.unaware, p.vols[v.nr])
+		}
 	}
 	d.m.noteChange()
 	return nil

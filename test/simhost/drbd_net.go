@@ -174,7 +174,7 @@ func (l *drbdLink) dropIfUnreachable() bool {
 
 // drop closes a connection, leaves it in the given state and stops its replication.
 func (l *drbdLink) drop(state string) {
-	l.state, l.established = state, -1
+	l.state, l.established, l.unaware = state, -1, nil
 	for _, p := range l.vols {
 		p.repl, p.older = replOff, false
 	}

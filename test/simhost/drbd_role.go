@@ -2,6 +2,7 @@ package simhost
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -115,7 +116,7 @@ func (r *drbdRes) refresh() (changed bool) {
 		}
 		for _, l := range r.sortedLinks() {
 			p := l.peer()
-			if v.md != nil || p == nil || !p.vols[v.nr].hasDisk() {
+			if v.md != nil || p == nil || !p.vols[v.nr].hasDisk() || slices.Contains(l.unaware, p.vols[v.nr]) {
 				continue
 			}
 			if size := p.vols[v.nr].sizeKiB; v.sizeKiB != size {

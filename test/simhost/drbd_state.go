@@ -110,6 +110,9 @@ type drbdLink struct {
 	established   int // index of the path in use, or -1
 	discardMyData bool
 	vols          map[int]*drbdPeer
+	// unaware contains the peer's volumes whose local minor was deleted during this connection. In DRBD 9.3.3 they
+	// keep replicating, and therefore do not send their size to a new minor.
+	unaware []*drbdVol
 }
 
 type drbdPath struct{ local, remote string }

@@ -27,7 +27,8 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 		return d.roleCommand(c, o)
 	case "resource-options":
 		return d.resourceOptions(c, o)
-	case "detach", "resize", "new-current-uuid", "suspend-io", "resume-io", "invalidate", "outdate", "check-resize":
+	case "detach", "resize", "new-current-uuid", "suspend-io", "resume-io", "invalidate", "outdate", "check-resize",
+		"del-minor":
 		return d.minorCommand(c, o)
 	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi", "verify", "invalidate-remote",
 		"pause-sync", "resume-sync":
@@ -128,6 +129,10 @@ func (d *DRBD) minorCommand(c hostio.Cmd, o options) hostio.Result {
 	switch o.args[0] {
 	case "detach":
 		return d.detachCommand(v, o)
+	case "del-minor":
+		if refused := d.delMinor(v); refused != nil {
+			return *refused
+		}
 	case "resize":
 		return v.resize(sizeOptionKiB(o.values), o.has("assume-clean"))
 	case "new-current-uuid":
