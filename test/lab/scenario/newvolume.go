@@ -214,6 +214,32 @@ func volumeAddedWhileConnecting(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, user, writer+stopSlowWriter)
 }
 
+// recreateMinor deletes and creates the second minor, as a withdrawal does, and waits for the satellite's repair.
+const recreateMinor = `kill -STOP $(pidof holdfast-satellite)
+drbdsetup del-minor 2001; drbdsetup new-minor vol 2001 1 --diskless
+timeout 60 bash -c 'while drbdsetup status vol | grep -q DUnknown; do sleep 1; done'
+grep -x 0 /sys/block/drbd2001/size
+kill -CONT $(pidof holdfast-satellite)
+timeout 90 bash -c 'while grep -qx 0 /sys/block/drbd2001/size; do sleep 1; done'`
+
+// disklessWithoutSize checks that a diskless volume that has missed its size gets it without disturbing a writer,
+// first on another node and then on the same one.
+func disklessWithoutSize(ctx context.Context, t *testing.T, l *vm.Lab) {
+	const minor = 2000
+	c, first := bringUpForNewVolumes(ctx, t, l, true), l.Node(1)
+	c.createOnLastNodes(ctx, t, "vol", minor)
+	c.runCLI(ctx, t, "resource", "make-available", "n1", "vol")
+	c.addVolume(ctx, t, "vol", minor+1)
+	for _, user := range []*vm.Node{l.Node(2), first} {
+		writer := fmt.Sprintf("export dev=/dev/drbd%d state=/run/writer", minor)
+		mustShell(ctx, t, user, writer+startSlowWriter)
+		mustShell(ctx, t, first, recreateMinor)
+		c.awaitAllDisks(ctx, t, "vol", 2, diskless, upToDate, upToDate)
+		mustShell(ctx, t, user, writer+stopSlowWriter)
+		c.writeAndCompare(ctx, t, first, minor+1, "vol_00001")
+	}
+}
+
 // encryptedVolumeAdded loses the Primary right after it got a volume whose initial sync would take many minutes.
 func encryptedVolumeAdded(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, first, successor := bringUpForNewVolumes(ctx, t, l, true), l.Node(2), l.Node(3)

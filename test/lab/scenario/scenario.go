@@ -57,6 +57,7 @@ func All() []Scenario {
 		{Name: "replicated/volume-added-while-connecting", Modules: drbd, Binaries: true,
 			Run: volumeAddedWhileConnecting},
 		{Name: "replicated/encrypted-volume-added", Modules: drbd, Binaries: true, Run: encryptedVolumeAdded},
+		{Name: "replicated/diskless-without-size", Modules: drbd, Binaries: true, Run: disklessWithoutSize},
 		writtenAtOnce(1), writtenAtOnce(2), writtenAtOnce(3), writtenAtOnce(4), writtenAtOnce(5),
 		{Name: "replicated/volume-added-while-isolated", Modules: drbd, Binaries: true, Run: volumeAddedWhileIsolated},
 		{Name: "replicated/stale-replica-alone", Modules: drbd, Binaries: true, Run: staleReplicaAlone},

@@ -42,6 +42,8 @@ type Stall struct {
 	RemainingKiB int64
 	// IsReconciliation is set if both disks stay Consistent after the loss of a Primary.
 	IsReconciliation bool
+	// IsSizeMissing is set if a diskless volume has not learned its size from the peer.
+	IsSizeMissing bool
 }
 
 // stallTimes records, by resource, when each potential stall was first seen by a scan.
@@ -55,6 +57,7 @@ func (s stallTimes) update(states map[string]State, now time.Time) stallTimes {
 		seen := transientStates(state)
 		maps.Copy(seen, incomingResyncs(state))
 		maps.Copy(seen, pendingReconciliations(state))
+		maps.Copy(seen, missingSizes(state))
 		for stall := range seen {
 			since, known := s[name][stall]
 			if !known {
@@ -144,7 +147,7 @@ func (stall Stall) timeout(sizeKiB int64) time.Duration {
 		return maxStallTimeout
 	case stall.RemainingKiB > 0:
 		return resyncStallTimeout
-	case stall.Peer == localDisk, stall.IsReconciliation:
+	case stall.Peer == localDisk, stall.IsReconciliation, stall.IsSizeMissing:
 		return negotiationTimeout
 	}
 	bitmapMiB := sizeKiB / drbd.DefaultBitmapBlockKiB / 8 >> 20

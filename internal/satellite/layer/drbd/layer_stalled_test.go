@@ -254,3 +254,25 @@ func TestReconnectPrecedesAdjustWhileSuspended(t *testing.T) {
 		t.Errorf("changed configuration:\n%s", got)
 	}
 }
+
+// A diskless minor that is deleted and created again gets no size, until the layer reconnects one peer.
+func TestLayerRecoversFromMissingSize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newSimCluster(t, 3, 2, true)
+		l.settle()
+		n := l.nodes[2]
+		n.mustRun("drbdsetup", "del-minor", "1000")
+		n.mustRun("drbdadm", "adjust", "web")
+		if _, out, err := n.runRound(); err != nil || out.Devices[0].SizeKiB != 0 || len(out.Waiting) == 0 {
+			t.Fatalf("want a wait for the size, got %+v, %v", out, err)
+		}
+		time.Sleep(6 * time.Second)
+		l.settle()
+		if _, out, err := n.runRound(); err != nil || out.Devices[0].SizeKiB == 0 {
+			t.Errorf("want a size, got %+v, %v", out, err)
+		}
+		if c := strings.Join(n.commands(), "\n"); strings.Count(c, "disconnect") != 1 {
+			t.Errorf("commands:\n%s", c)
+		}
+	})
+}

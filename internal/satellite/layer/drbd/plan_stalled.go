@@ -54,6 +54,8 @@ func (p *planner) reconnectStalled(stall Stall) {
 		reason, p.out.RestartedResync = fmt.Sprintf("the resync of volume %d has stalled", stall.Volume), &stall
 	case stall.IsReconciliation:
 		reason = fmt.Sprintf("volume %d has not been reconciled after the loss of the Primary", stall.Volume)
+	case stall.IsSizeMissing:
+		reason = fmt.Sprintf("volume %d has not received its size", stall.Volume)
 	case stall.Peer == localDisk:
 		id, reason = p.leastNeededPeer(), fmt.Sprintf("the disk of volume %d is waiting for a reply that was lost",
 			stall.Volume)
@@ -140,6 +142,9 @@ func (p *planner) waitForTransientStates() {
 	s := p.o.State
 	if len(pendingReconciliations(*s)) > 0 && !p.w.Resource.usesFencing() {
 		p.wait("The replicas are comparing the last writes of the lost Primary.")
+	}
+	if len(missingSizes(*s)) > 0 {
+		p.wait("A volume has not received its size from the diskful replicas.")
 	}
 	for _, n := range slices.Sorted(maps.Keys(s.Devices)) {
 		switch s.Devices[n].Disk {
