@@ -393,10 +393,14 @@ func TestWithdrawnVolumeBecomesTheOnlyOne(t *testing.T) {
 			map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
 		c.Node("n1").Disconnect()
 		time.Sleep(time.Minute) // simulated time; the controller does not learn of the withdrawal
-		c.Must("DELETE", dataPath+"/volume-definitions/0?wait=false", nil)
+		// The response is an error if n2 has already reported its full pool again.
+		c.Call("DELETE", dataPath+"/volume-definitions/0?wait=false", nil)
 		c.Node("n2").Machine.Fill("/pool", 32<<30)
 		c.Node("n1").AllowConnections()
 		time.Sleep(20 * time.Minute)
+		if err := c.Node("n1").Machine.WriteContent("/dev/drbd1000", simhost.KeyUserData, "old"); err == nil {
+			t.Fatal("the deleted volume still exists")
+		}
 		if err := c.Node("n1").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "new"); err != nil {
 			t.Fatal(err)
 		}
