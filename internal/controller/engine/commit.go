@@ -80,12 +80,8 @@ func (e *Engine) evaluate(batch []*request) ([]evaluatedRequest, []store.Change)
 	var done []evaluatedRequest
 	var all changeSet
 	for _, r := range batch {
-		if r.ctx.Err() != nil {
-			r.done <- result{err: r.ctx.Err()}
-			continue
-		}
 		tx := e.beginOn(w, r.actor)
-		if err := e.runRequest(tx, r); err != nil {
+		if err := e.runUnlessCanceled(tx, r); err != nil {
 			r.done <- result{err: err}
 			continue
 		}
@@ -137,6 +133,17 @@ func (m *changeSet) add(changes []model.Change) {
 		}
 		m.list = append(m.list, store.Change(c))
 	}
+}
+
+// runUnlessCanceled checks the context only after it has taken the token. A caller that has seen the cancellation
+// and then found the request idle therefore knows that its function will not run.
+func (e *Engine) runUnlessCanceled(tx *model.Tx, r *request) error {
+	r.running <- struct{}{}
+	defer func() { <-r.running }()
+	if err := r.ctx.Err(); err != nil {
+		return err
+	}
+	return e.runRequest(tx, r)
 }
 
 // runRequest runs the request's function and the rules. A panic in either fails only this request.

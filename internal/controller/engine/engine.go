@@ -82,6 +82,14 @@ type request struct {
 	actor string
 	fn    func(*model.Tx) error
 	done  chan result
+	// running holds a token while fn runs.
+	running chan struct{}
+}
+
+// awaitIdle waits until fn is not running.
+func (r *request) awaitIdle() {
+	r.running <- struct{}{}
+	<-r.running
 }
 
 type result struct {
@@ -312,9 +320,10 @@ func (e *Engine) LeaveSafeMode(ctx context.Context, actor string) error {
 func (e *Engine) Listen(l Listener) { e.listeners = append(e.listeners, l) }
 
 // Do runs fn in a transaction and returns when the change is stored. After an error nothing has changed,
-// unless MayBeStored reports otherwise.
+// unless MayBeStored reports otherwise. fn may run more than once, but never after Do has returned, so the caller
+// may read the variables that fn writes, even if ctx was canceled.
 func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error) (Outcome, error) {
-	r := &request{ctx: ctx, actor: actor, fn: fn, done: make(chan result, 1)}
+	r := &request{ctx: ctx, actor: actor, fn: fn, done: make(chan result, 1), running: make(chan struct{}, 1)}
 	select {
 	case e.requests <- r:
 	case <-ctx.Done():
@@ -334,6 +343,7 @@ func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error)
 		}
 	case <-ctx.Done():
 		// The caller has stopped waiting, but the change may still be stored.
+		r.awaitIdle()
 		return Outcome{}, store.FinalError(ctx.Err(), true)
 	}
 }

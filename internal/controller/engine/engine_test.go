@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -154,4 +155,43 @@ func TestRestart(t *testing.T) {
 	if n := len(e.Journal()); n != 20 {
 		t.Errorf("the journal has %d entries, want 20", n)
 	}
+}
+
+// TestCanceledChangeEndsBeforeDoReturns checks that a caller that stops waiting can read the variables that its
+// function writes, and that a canceled change that is still queued never runs.
+func TestCanceledChangeEndsBeforeDoReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := start(t, mem.NewDisk(), "a", time.Now)
+		ctx, cancel := context.WithCancel(t.Context())
+		do := func(fn func(*model.Tx) error) chan error {
+			returned := make(chan error, 1)
+			go func() {
+				_, err := e.Do(ctx, "test", fn)
+				returned <- err
+			}()
+			synctest.Wait()
+			return returned
+		}
+		release := make(chan struct{})
+		running := do(func(*model.Tx) error {
+			<-release
+			return nil
+		})
+		queued := do(put("queued"))
+
+		cancel()
+		synctest.Wait()
+		if len(running) > 0 {
+			t.Error("Do returned while its function was running")
+		}
+		if err := <-queued; !errors.Is(err, context.Canceled) {
+			t.Errorf("the queued change returned %v", err)
+		}
+		close(release)
+		<-running
+		synctest.Wait()
+		if has(e.World(), "queued") {
+			t.Error("the queued change ran after Do had returned")
+		}
+	})
 }

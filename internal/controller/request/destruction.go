@@ -28,8 +28,7 @@ func (s *Service) apply(ctx context.Context, r *route.Request, change func(*mode
 	answers := destruction.Answers{}
 	for round := 0; ; round++ {
 		var open []destruction.Question
-		// Once a change has run, its result is awaited even if the client has disconnected, because it writes to
-		// the variables of the caller.
+		// The result is awaited even if the client has disconnected, because the caller continues from it.
 		out, err := s.Engine.Do(context.WithoutCancel(ctx), r.Actor, func(tx *model.Tx) error {
 			if err := change(tx); err != nil {
 				return err

@@ -103,7 +103,7 @@ func (r *Timers) commit(ctx context.Context, actor string, change func(*model.Tx
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	// Timers read the variables that change writes, so it must have ended before this function returns.
+	// The result is awaited even during a shutdown, so that every action that was stored is logged.
 	var actions []string
 	out, err := r.env.Engine.DoIfChanges(context.WithoutCancel(ctx), actor, func(tx *model.Tx) error {
 		actions = change(tx)
