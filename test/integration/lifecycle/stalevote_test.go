@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -58,16 +59,47 @@ func TestFailedDiskIsNotTakenForTheLastActiveOne(t *testing.T) {
 	})
 }
 
-func TestLoneDiskDoesNotAwaitAFailedOne(t *testing.T) {
+// failDiskThatAwaitsN1 activates the lone disk on n1 after the older disk on n2 has failed while waiting for it.
+func failDiskThatAwaitsN1(c *clustertest.Cluster) {
+	setActive(c, "deactivate", "n2")
+	leaveN1Alone(c)
+	setActive(c, "deactivate", "n1")
+	setActive(c, "activate", "n2")
+	c.Node("n2").DRBD.FailDisk("data", 0)
+	time.Sleep(time.Minute) // simulated time
+	setActive(c, "activate", "n1")
+}
+
+// Without a tiebreaker, quorum is on only for the sake of the older disk. With one, the vote of the failed disk is
+// withheld as from any returning disk, and the alert must say so.
+func TestLoneDiskOutlivesAFailedOne(t *testing.T) {
 	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
-		setActive(c, "deactivate", "n2")
-		leaveN1Alone(c)
-		setActive(c, "deactivate", "n1")
-		setActive(c, "activate", "n2")
-		c.Node("n2").DRBD.FailDisk("data", 0)
-		setActive(c, "activate", "n1")
+		failDiskThatAwaitsN1(c)
+		alert, _ := c.AlertAbout("Replication links are down")
+		if !strings.Contains(alert.Cause, "failed disk on n2") || !strings.Contains(alert.Correction, "Delete that") {
+			t.Errorf("the alert is %+v", alert)
+		}
+		hasTiebreaker := len(replica.Replicas(c.World(), "data")) > 2
+		if hasTiebreaker {
+			c.Must("DELETE", dataPath+"/resources/n2", nil)
+			time.Sleep(time.Minute) // simulated time
+		}
 		c.ExpectReads("new", "n1")
 		c.WriteData("n1", "newer")
+	})
+}
+
+func TestNetworkFaultIsNotBlamedOnAFailedDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		c.Spawn("three", "data")
+		c.Network.Isolate("n3")
+		c.Node("n2").DRBD.FailDisk("data", 0)
+		time.Sleep(2 * time.Minute) // simulated time
+		if alert, _ := c.AlertAbout("Replication links are down"); !strings.Contains(alert.Correction, "firewalls") {
+			t.Errorf("the alert is %+v", alert)
+		}
 	})
 }
 

@@ -211,13 +211,8 @@ func (f *Collector) addDegraded(d *model.Definition, h Health) {
 			}
 		})
 	}
-	if nodes := describe.List(h.Disconnected); nodes != "" {
-		f.Add("disconnected "+nodes, d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
-				Message:    "Replication links are down on " + nodes + ".",
-				Cause:      "the nodes are online, but DRBD cannot connect them",
-				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
-		})
+	if len(h.Disconnected) > 0 {
+		f.addDisconnected(d, h)
 	}
 	if nodes := describe.List(h.stalledNodes); nodes != "" {
 		f.Add("stalled "+nodes, d.Name, func() v1.Alert {

@@ -132,30 +132,6 @@ func (m member) isTakingSnapshot(w *model.World, d *model.Definition) bool {
 	return m.status.DRBD.SuspendedForSnapshot
 }
 
-// disconnectedNodes returns the online nodes that have no connection to an online peer. Offline nodes and
-// StandAlone connections have their own alerts.
-func disconnectedNodes(h Health) (nodes []string) {
-	for _, m := range h.members {
-		if !m.isLinkOverdue() {
-			continue
-		}
-		for i := range m.status.DRBD.Links {
-			l := &m.status.DRBD.Links[i]
-			if l.State == drbd.Connected || l.State == drbd.StandAlone {
-				continue
-			}
-			isDisconnectedPeer := func(o member) bool {
-				return model.Key(o.Node) == model.Key(l.Peer) && o.isLinkOverdue()
-			}
-			if slices.ContainsFunc(h.members, isDisconnectedPeer) {
-				nodes = append(nodes, m.Node)
-				break
-			}
-		}
-	}
-	return nodes
-}
-
 // isConnecting reports whether two online replicas have no connection to each other. That raises an alert only
 // once it is overdue, but writes are not replicated in the meantime.
 func isConnecting(members []member) bool {
