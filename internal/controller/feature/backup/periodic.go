@@ -47,7 +47,7 @@ func NextPeriodicRuns(w *model.World, d *model.Definition, now time.Time) []sche
 	}
 	for _, t := range transfersOf(w, d.Name, model.LocalRemote, model.TransferBackup) {
 		if t.Active() {
-			return nil
+			run.Previous = t
 		}
 		at := t.Requested.Add(time.Duration(minutes) * time.Minute)
 		if at.After(run.At) && !clockskew.IsFuture(t.Requested, now) {

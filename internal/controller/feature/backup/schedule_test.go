@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -293,6 +294,37 @@ func TestSilentRemoteDelaysNoOtherBackup(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBackupThatWaitsForThePreviousOneIsAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewBackupFixture(t)
+		defer c.Close()
+		silence := make(chan struct{})
+		answer := sync.OnceFunc(func() { close(silence) })
+		defer answer()
+		c.Bucket.Fail(func(_, key string) error {
+			if strings.Contains(key, "_00000_") {
+				<-silence
+			}
+			return nil
+		})
+		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "often", FullCron: "* * * * *"})
+		c.Must("PUT", "/v1/remotes/s3r/backups/schedule/often/enable", v1.BackupSchedule{RscName: "aa"})
+		time.Sleep(14 * time.Minute)
+		const message = "backup of schedule often to remote s3r is overdue"
+		if alert, _ := c.AlertAbout(message); !strings.Contains(alert.Cause, "previous backup has not ended") {
+			t.Errorf("the alert is %+v", alert)
+		}
+		if got := cluster.Get[[]v1.Snapshot](c, "/v1/resource-definitions/aa/snapshots"); len(got) != 1 {
+			t.Errorf("%d backups have started, want one", len(got))
+		}
+		answer()
+		time.Sleep(5 * time.Minute)
+		if alert, exists := c.AlertAbout(message); exists {
+			t.Errorf("the alert remains: %+v", alert)
+		}
+	})
 }
 
 func TestBackupsThatNeverRunAreAnAlert(t *testing.T) {

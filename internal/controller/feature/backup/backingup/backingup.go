@@ -26,7 +26,7 @@ func waits(w *model.World, d *model.Definition) []operation.Wait {
 			Object:  describeObject(t),
 			Desired: desiredState(t.Kind),
 			Missing: "its completion",
-			Reason:  describePhase(w, t),
+			Reason:  DescribePhase(w, t),
 		}
 		if t.Phase != model.TransferCleaning && t.Kind != model.TransferDelete {
 			wait.Correction = "'backup list " + t.Remote + "' shows the progress; 'backup abort " + t.Remote + " " +
@@ -73,8 +73,8 @@ func RetryOf(w *model.World, t *model.Transfer) *model.Retry {
 	return nil
 }
 
-// describePhase describes the current phase of a transfer.
-func describePhase(w *model.World, t *model.Transfer) string {
+// DescribePhase describes the current phase of a transfer.
+func DescribePhase(w *model.World, t *model.Transfer) string {
 	if IsLocked(w, t) {
 		return "it is waiting for the master passphrase; run 'encryption enter-passphrase'"
 	}

@@ -136,7 +136,7 @@ func phase(w *model.World, op *model.Operation) string {
 	if !ok {
 		return ""
 	}
-	return describePhase(w, t)
+	return DescribePhase(w, t)
 }
 
 // Fail marks a transfer as failed or aborted. Its partial data is removed before it counts as done.

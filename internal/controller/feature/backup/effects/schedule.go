@@ -17,8 +17,12 @@ const restoreTestGrace = 12 * time.Hour
 func (s *Service) schedule(w *model.World, d *model.Definition, now, started time.Time) (out []operation.Job) {
 	for _, run := range append(backup.NextPeriodicRuns(w, d, now), schedule.NextBackups(w, d, now, started)...) {
 		// The job only takes the snapshot, so it does not wait for the remote.
-		out = append(out, operation.Job{Name: "scheduled backup to remote " + run.Remote, Due: run.At,
-			Run: func(ctx context.Context) error { return s.startBackup(ctx, run) }})
+		job := operation.Job{Name: "backup of schedule " + run.Schedule + " to remote " + run.Remote, Due: run.At,
+			Run: func(ctx context.Context) error { return s.startBackup(ctx, run) }}
+		if run.Previous != nil {
+			job.Obstacle = "the previous backup has not ended: " + backingup.DescribePhase(w, run.Previous)
+		}
+		out = append(out, job)
 	}
 	for _, run := range schedule.NextRestoreTests(w, d, now, started) {
 		job := operation.Job{Name: "restore test from remote " + run.Remote, Due: run.At, Remote: run.Remote,

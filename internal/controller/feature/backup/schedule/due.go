@@ -72,6 +72,8 @@ type Run struct {
 	Retries int
 	// At is when the run is due. It may be in the past.
 	At time.Time
+	// Previous is the transfer of an earlier run that has not ended, or nil. The run waits for it.
+	Previous *model.Transfer
 }
 
 // retryDelay is the delay before a failed backup is retried.
@@ -175,7 +177,7 @@ func lastRun(stored, now time.Time) time.Time {
 func (r *Run) plan(w *model.World, s *model.Schedule, last, now time.Time) {
 	newest := newestTransfer(w, r, now)
 	if newest != nil && newest.Active() {
-		return // the run is caught up afterwards
+		r.Previous = newest
 	}
 	consider := func(at time.Time, incremental bool, retries int) {
 		isSooner := r.At.IsZero() || (r.At.After(now) && at.Before(r.At))
