@@ -39,8 +39,7 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 		return !slices.ContainsFunc(disks, func(r *model.Resource) bool { return r.UUID == old.UUID })
 	}
 	if slices.ContainsFunc(membership.LoneDisks(tx.Base(), d.Name), isLost) {
-		byAge := func(a, b *model.Resource) int { return a.CurrentUntil.Compare(b.CurrentUntil) }
-		return []*model.Resource{slices.MaxFunc(disks, byAge)}
+		return []*model.Resource{replica.LastDeactivated(disks)}
 	}
 	if only != nil && !mayBeBehind(tx, d, only) {
 		return []*model.Resource{only}
@@ -49,7 +48,15 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 	if only == nil && slices.ContainsFunc(disks, isSource) {
 		return nil
 	}
-	return disksInDoubt(tx, disks, only)
+	if inDoubt := disksInDoubt(tx, disks, only); len(inDoubt) > 0 {
+		return inDoubt
+	}
+	// The trash and a recovery can bring inactive disks back without those that were active.
+	isActive := func(r *model.Resource) bool { return !r.Inactive }
+	if last := replica.LastDeactivated(disks); !slices.ContainsFunc(disks, isActive) && !last.CurrentUntil.IsZero() {
+		return []*model.Resource{last}
+	}
+	return nil
 }
 
 // disksInDoubt returns the disks that have just become inactive, and the only active one, which may be nil. If one of

@@ -38,6 +38,8 @@ type TrashDisk struct {
 	Absent []int `json:",omitempty"`
 	// UpToDate is set if the replica was known to have the latest data.
 	UpToDate bool `json:",omitempty"`
+	// IsBehind is set if another disk RanAlone, which matters if that disk is not restored with this one.
+	IsBehind bool `json:",omitempty"`
 	// UsedKiB maps the key of each of the disk's pools to the space that the disk occupied there.
 	UsedKiB map[string]int64
 	// Problems holds the reasons why the node cannot purge the disk, by the key of the pool.

@@ -23,6 +23,12 @@ func SetRanAlone(tx *model.Tx, r *model.Resource, ranAlone bool) {
 	tx.PutResource(&next)
 }
 
+// LastDeactivated returns the disk that has the newest data once the disks that stayed active longer are gone. There
+// must be at least one disk.
+func LastDeactivated(disks []*model.Resource) *model.Resource {
+	return slices.MaxFunc(disks, func(a, b *model.Resource) int { return a.CurrentUntil.Compare(b.CurrentUntil) })
+}
+
 // ActivationBlocker returns why an inactive replica must not be activated yet, or nil. The blocker is queued if it only
 // waits for a resync.
 func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
@@ -140,6 +146,14 @@ func adviceToRun(w *model.World, r *model.Resource) string {
 		return fmt.Sprintf("Run 'resource activate %s %s' first.", r.Node, r.Definition)
 	}
 	return ""
+}
+
+// ActivateCommand returns the command that brings an inactive replica back, without the name of the program.
+func ActivateCommand(w *model.World, r *model.Resource) string {
+	if n, ok := w.Nodes.Get(r.Node); ok && n.Evicted {
+		return "node restore " + r.Node
+	}
+	return "resource activate " + r.Node + " " + r.Definition
 }
 
 // Activate activates a replica and returns its new state. If there is an ActivationBlocker, Activate returns that too,

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -46,6 +47,9 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 			tx.PutResourceConn(&c)
 		}
 	}
+	if slices.ContainsFunc(e.Disks, func(k model.TrashDisk) bool { return k.IsBehind }) {
+		keepOrderOfDisks(tx, d)
+	}
 	forget(tx, e)
 	warnAboutLostDisks(tx, e, nodes)
 	if !slices.ContainsFunc(e.Disks, func(k model.TrashDisk) bool { return k.UpToDate }) {
@@ -54,6 +58,13 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 			Correction: "Run 'holdfast doctor " + d.Name + "', and check the data."})
 	}
 	return d, nil
+}
+
+// keepOrderOfDisks makes the restored disks wait for the newest of them if the one that ran alone is gone.
+func keepOrderOfDisks(tx *model.Tx, d *model.Definition) {
+	if len(membership.LoneDisks(tx.World, d.Name)) == 0 {
+		replica.SetRanAlone(tx, replica.LastDeactivated(replica.Replicas(tx.World, d.Name)), true)
+	}
 }
 
 // warnAboutLostDisks names the disks that are gone, and whose data none of the restored disks has.

@@ -70,7 +70,7 @@ func CorrectNotice(w *model.World, e *model.TrashEntry, rcs []v1.ApiCallRc) {
 	}
 	var lost []string
 	for _, k := range e.Disks {
-		hasSameData := func(o model.TrashDisk) bool { return o.UpToDate || !k.UpToDate }
+		hasSameData := func(o model.TrashDisk) bool { return !k.RanAlone && (o.UpToDate || !k.UpToDate) }
 		isReplicated := k.DRBD != nil && slices.ContainsFunc(now.Disks, hasSameData)
 		if !isListed(now, k) && !isReplicated {
 			lost = append(lost, k.Node)
@@ -145,7 +145,9 @@ func newEntry(w *model.World, d *model.Definition, disks []*model.Resource) *mod
 		}
 	}
 	for _, r := range disks {
-		k := model.TrashDisk{Resource: *r, UsedKiB: usedKiB(w, r), UpToDate: r.DRBD == nil || replica.IsUpToDate(w, r)}
+		k := model.TrashDisk{Resource: *r, UsedKiB: usedKiB(w, r)}
+		k.IsBehind = !r.RanAlone && len(membership.LoneDisks(w, d.Name)) > 0
+		k.UpToDate = r.DRBD == nil || (replica.IsUpToDate(w, r) && !k.IsBehind)
 		k.Volumes = slices.DeleteFunc(slices.Clone(r.Volumes), func(v model.Volume) bool {
 			_, isKept := e.Definition.Volume(v.Number)
 			return !isKept
