@@ -100,17 +100,13 @@ func (f *Collector) addNoReplica(d *model.Definition) {
 // addInactive reports a resource whose diskful replicas, of which r is one, are all inactive.
 func (f *Collector) addInactive(r *model.Resource) {
 	f.Add("inactive", r.Definition, func() v1.Alert {
-		command := "resource activate " + r.Node + " " + r.Definition
-		if n, ok := f.World.Nodes.Get(r.Node); ok && n.Evicted {
-			command = "node restore " + r.Node
-		}
 		return v1.Alert{
 			Kind:       v1.AlertRedundancy,
 			Severity:   v1.AlertWarning,
 			Message:    "No node has an active diskful replica.",
 			Cause:      "the replicas were deactivated, or their nodes evicted; they keep their data",
 			Correction: "Activate the replicas to use the resource.",
-			Command:    "holdfast " + command,
+			Command:    "holdfast " + replica.ActivateCommand(f.World, r),
 		}
 	})
 }
@@ -232,7 +228,34 @@ func (f *Collector) addDegraded(d *model.Definition, h Health) {
 	}
 }
 
+// deactivatedDisk returns a disk that a user has deactivated, or nil. Placement counts it, and does not replace it.
+func deactivatedDisk(w *model.World, d *model.Definition) *model.Resource {
+	for _, r := range slices.Concat(membership.LoneDisks(w, d.Name), replica.Replicas(w, d.Name)) {
+		if n, ok := w.Nodes.Get(r.Node); ok && !n.Evicted && r.Inactive && membership.KeepsReplicatedDisk(r) {
+			return r
+		}
+	}
+	return nil
+}
+
+func (f *Collector) addDeactivated(r *model.Resource) {
+	f.Add("deactivated "+r.Node, r.Definition, func() v1.Alert {
+		return v1.Alert{
+			Kind:       v1.AlertRedundancy,
+			Severity:   v1.AlertWarning,
+			Message:    "There are fewer replicas in service than are required.",
+			Cause:      "the replica on " + r.Node + " is inactive",
+			Correction: "Activate it, or delete it so that it can be replaced.",
+			Command:    "holdfast " + replica.ActivateCommand(f.World, r),
+		}
+	})
+}
+
 func (f *Collector) addTooFew(d *model.Definition, h Health) {
+	if r := deactivatedDisk(f.World, d); r != nil {
+		f.addDeactivated(r)
+		return
+	}
 	f.Add(fmt.Sprint("few ", d.Group, " ", d.ReplicaCount, d.UnmetNeed != nil), d.Name, func() v1.Alert {
 		alert := v1.Alert{
 			Kind:          v1.AlertRedundancy,

@@ -10,11 +10,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// CheckNewVolume rejects an additional volume while a diskless Primary is not connected to any diskful
+// CheckNewVolume returns an error if a volume cannot be added to a resource now.
+func CheckNewVolume(w *model.World, d *model.Definition) error {
+	// The volume would get its data on older disks, and the newest one would then be unusable without them.
+	if lone := AwaitedDisk(w, d.Name); lone != nil {
+		return apierror.New(v1.FailInUse, "Cannot add a volume to resource '%s' at this time.", d.Name).
+			Because("%s", LoneDiskCause(lone)).Fix("%s", AdviceToResume(w, lone)).Ref("RscDfn", d.Name)
+	}
+	return checkDisklessPrimary(w, d)
+}
+
+// checkDisklessPrimary rejects an additional volume while a diskless Primary is not connected to any diskful
 // replica. DRBD 9.3.3 would not let that node reconnect, for any volume, until the application closes the
 // device: the handshake times out if the node does not have the new volume, and is aborted if the node has
 // the volume but has never seen its data (lab scenario replicated/volume-added-while-isolated).
-func CheckNewVolume(w *model.World, d *model.Definition) error {
+func checkDisklessPrimary(w *model.World, d *model.Definition) error {
 	all := Replicas(w, d.Name)
 	for _, r := range all {
 		isConnectedDiskfulPeer := func(o *model.Resource) bool { return HasActiveDisk(o) && areConnected(w, o, r) }

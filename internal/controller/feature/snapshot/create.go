@@ -210,6 +210,10 @@ func checkSource(w *model.World, r *model.Resource, opts sourceOptions) *apierro
 		return reject(v1.FailSnapshotNotUpToDate, "it is still being created from another snapshot",
 			"Wait until 'operation list' shows that its clone or restore has ended.")
 	}
+	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && r.Inactive {
+		return reject(v1.FailSnapshotNotUpToDate, "it is inactive, so DRBD cannot confirm that its data is up to date",
+			"Run '"+replica.ActivateCommand(w, r)+"' first, or specify other nodes.")
+	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
 		return reject(v1.FailSnapshotNotUpToDate, "its data is not up to date",
 			"Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
