@@ -51,7 +51,7 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 	if inDoubt := disksInDoubt(tx, disks, only); len(inDoubt) > 0 {
 		return inDoubt
 	}
-	// The trash and a recovery can bring inactive disks back without those that were active.
+	// The trash can bring inactive disks back without those that were active.
 	isActive := func(r *model.Resource) bool { return !r.Inactive }
 	if last := replica.LastDeactivated(disks); !slices.ContainsFunc(disks, isActive) && !last.CurrentUntil.IsZero() {
 		return []*model.Resource{last}
