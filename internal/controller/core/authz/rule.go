@@ -17,6 +17,7 @@ const (
 	Tenants
 	// Receivers is for incoming snapshots. It admits receivers, and operators that are not limited.
 	Receivers
+	// Readers is for requests that change nothing and reveal no secret.
 	Readers
 	Anyone
 )
