@@ -35,11 +35,8 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 	if len(disks) < 2 {
 		return nil
 	}
-	isLost := func(old *model.Resource) bool {
-		return !slices.ContainsFunc(disks, func(r *model.Resource) bool { return r.UUID == old.UUID })
-	}
-	if slices.ContainsFunc(membership.LoneDisks(tx.Base(), d.Name), isLost) {
-		return []*model.Resource{replica.LastDeactivated(disks)}
+	if hasLostLoneDisk(tx, d) {
+		return []*model.Resource{successor(tx.World, disks)}
 	}
 	if only != nil && !mayBeBehind(tx, d, only) {
 		return []*model.Resource{only}
@@ -57,6 +54,26 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 		return []*model.Resource{last}
 	}
 	return nil
+}
+
+// hasLostLoneDisk reports whether the transaction has removed a lone disk before another disk had caught up with it.
+// A move removes its source in the very transaction that clears the flag, which is no loss.
+func hasLostLoneDisk(tx *model.Tx, d *model.Definition) bool {
+	return slices.ContainsFunc(membership.LoneDisks(tx.Base(), d.Name), func(old *model.Resource) bool {
+		r, exists := tx.Resources.Get(d.Name, old.Node)
+		return !exists || r.UUID != old.UUID || (r.RanAlone && !membership.KeepsReplicatedDisk(r))
+	})
+}
+
+// successor returns the disk with the newest data after the loss of the lone disk. A complete disk that was never
+// deactivated has been copied from the lone disk, even if that could no longer report it.
+func successor(w *model.World, disks []*model.Resource) *model.Resource {
+	for _, r := range disks {
+		if !r.Inactive && r.CurrentUntil.IsZero() && replica.WasUpToDate(w, r) {
+			return r
+		}
+	}
+	return replica.LastDeactivated(disks)
 }
 
 // disksInDoubt returns the disks that have just become inactive, and the only active one, which may be nil. If one of

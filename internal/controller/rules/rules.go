@@ -27,7 +27,7 @@ func All() []engine.Rule {
 		forEach("skip failed disks", affectedLiveDRBDDefinitions, skipFailedDisks),
 		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{
-		forEach("track the lone disk", touchedLiveDefinitions, trackLoneDisk),
+		forEach("track the lone disk", affectedLiveDRBDDefinitions, trackLoneDisk),
 		forEach("resume activations", touchedLiveDefinitions, resumeActivations),
 		forEach("mark unreliable peers", touchedLiveDefinitions, markUnreliablePeers),
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
