@@ -79,6 +79,7 @@ type ResourceDefinitionCloneStarted struct {
 
 // ResourceDefinitionCloneStatus is the status of a clone operation.
 type ResourceDefinitionCloneStatus struct {
+	// Status is CLONING, COMPLETE (all replicas have their devices) or FAILED.
 	Status string `json:"status"`
 }
 
