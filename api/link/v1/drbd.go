@@ -23,6 +23,9 @@ type DRBD struct {
 	// AwaitPeers lists the node IDs of the diskful peers if quorum is off. After a restart, the node cannot be promoted
 	// until one of them has connected, unless it knows that they are all behind.
 	AwaitPeers []int `json:"await_peers,omitempty"`
+	// IsBehind is set if one of AwaitPeers has run alone. The metadata cannot prove otherwise: its slot for a peer
+	// that it has never seen also has a bitmap UUID.
+	IsBehind bool `json:"is_behind,omitempty"`
 	// Reconnect lists the node IDs of the peers whose StandAlone connection should be reestablished. Discard
 	// lists the peers to which this node reconnects with discard-my-data after a split brain, so that their
 	// data replaces its own.

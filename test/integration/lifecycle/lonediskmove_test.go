@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // copyLoneDisk leaves n1 as the only active disk, and lets start put a copy on n4. The satellite of n1 is disconnected
@@ -64,4 +65,69 @@ func TestCopySucceedsALostLoneDisk(t *testing.T) {
 		c.Must("DELETE", "/v1/nodes/n1/lost", nil)
 		expectN4IsNewest(t, c)
 	})
+}
+
+// The metadata of n2 has never seen n4, so DRBD does not miss its vote.
+func TestStaleDiskAwaitsADiskThatItHasNeverSeen(t *testing.T) {
+	for name, leave := range map[string][2]func(*clustertest.Cluster){
+		"deactivated": {
+			func(c *clustertest.Cluster) { setActive(c, "deactivate", "n4") },
+			func(c *clustertest.Cluster) { setActive(c, "activate", "n4") }},
+		"offline": {
+			func(c *clustertest.Cluster) { powerOff(c, "n4") },
+			func(c *clustertest.Cluster) { powerOn(c, "n4") }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+				// A write without the peers leaves a bitmap UUID in the unused slots of n2.
+				c.Network.Isolate("n1")
+				c.Node("n2").Machine.WriteContent(clustertest.DRBDDevice, simhost.KeyUserData, "old")
+				c.Network.HealAll()
+				setActive(c, "deactivate", "n2")
+				leaveN1Alone(c)
+				c.Must("POST", dataPath+"/resources/n4/make-available", map[string]any{"diskful": true})
+				time.Sleep(time.Minute) // simulated time
+				c.Must("DELETE", dataPath+"/resources/n1", nil)
+				c.Call("DELETE", dataPath+"/resources/n3", nil)
+				time.Sleep(time.Minute) // simulated time
+				leave[0](c)
+				setActive(c, "activate", "n2")
+				expectNoWrites(t, c, "n1", "n2", "n3")
+				leave[1](c)
+				c.ExpectReads("new", "n2", "n4")
+				c.WriteData("n2", "newer")
+			})
+		})
+	}
+}
+
+func TestActivationOfAnUnreachableDiskDoesNotStopAnApplication(t *testing.T) {
+	for name, fail := range map[string][2]func(*clustertest.Cluster){
+		"offline": {
+			func(c *clustertest.Cluster) { powerOff(c, "n2") },
+			func(c *clustertest.Cluster) { powerOn(c, "n2") }},
+		"partitioned": {
+			func(c *clustertest.Cluster) { c.Network.Cut("n1", "n2") },
+			func(c *clustertest.Cluster) { c.Network.HealAll() }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+				setActive(c, "deactivate", "n2")
+				leaveN1Alone(c)
+				c.HoldOpen("n1")
+				fail[0](c)
+				setActive(c, "activate", "n2")
+				c.Node("n1").Stop()
+				time.Sleep(time.Minute) // simulated time
+				c.Node("n1").Start(c.Logger())
+				time.Sleep(time.Minute) // simulated time
+				c.WriteData("n1", "newer")
+				expectNoWrites(t, c, "n2", "n3", "n4")
+				fail[1](c)
+				time.Sleep(time.Minute) // simulated time
+				c.WriteData("n1", "newest")
+				c.ExpectData("data", "newest", "n2")
+			})
+		})
+	}
 }

@@ -86,27 +86,32 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 }
 
 // unreachableQuorum is the highest value of DRBD's option quorum. A diskless node with it has quorum only while it is
-// connected to an UpToDate disk that has quorum.
+// connected to an UpToDate disk that has quorum, and a disk never has.
 const unreachableQuorum = "32"
 
 // addQuorumGuards keeps a node from using a disk that may be stale where DRBD's own count would allow that.
 func addQuorumGuards(w *model.World, d *model.Definition, r *model.Resource, out *link.DRBD) {
+	i := slices.IndexFunc(out.Options, func(o link.DRBDOption) bool { return o.Name == "quorum" })
+	lone := membership.LoneDisks(w, d.Name)
+	missesLoneDisk := slices.ContainsFunc(lone, func(disk *model.Resource) bool { return disk.Inactive })
 	if !membership.IsDiskless(r) {
 		out.AwaitPeers = peersToAwait(w, d, r)
+		out.IsBehind = len(out.AwaitPeers) > 0 && len(lone) > 0 && !r.RanAlone
+		// DRBD does not miss the vote of a lone disk that was created while this disk was inactive.
+		if missesLoneDisk && i >= 0 && out.Options[i].Value == drbd.QuorumMajority {
+			out.Options[i].Value = unreachableQuorum
+		}
 		return
 	}
-	i := slices.IndexFunc(out.Options, func(o link.DRBDOption) bool { return o.Name == "quorum" })
 	// A volume that is being added has no UpToDate disk yet, and a disk that is being attached counts for itself.
 	isAdding := slices.ContainsFunc(out.Volumes, func(v link.DRBDVolume) bool { return v.Adding })
 	// While the lone disk is inactive, nothing is in use, so the guard cannot interrupt I/O during those changes.
-	isInactive := func(lone *model.Resource) bool { return lone.Inactive }
-	missesLoneDisk := slices.ContainsFunc(membership.LoneDisks(w, d.Name), isInactive)
 	isChanging := isAdding || r.Toggle != model.ToggleNone
 	if i < 0 || (isChanging && !missesLoneDisk) {
 		return
 	}
 	// DRBD does not ask a disk that awaits its peer before it promotes a client.
-	mayMeetWaitingDisk := r.DRBD.Client && len(peersToAwait(w, d, r)) > 1
+	mayMeetWaitingDisk := (r.DRBD.Client || len(lone) > 0) && len(peersToAwait(w, d, r)) > 1
 	// Only the metadata of the other disks records the vote of an inactive disk.
 	missesVote := out.Options[i].Value == drbd.QuorumMajority && len(membership.InactiveVoters(w, d.Name)) > 0
 	if mayMeetWaitingDisk || missesVote {

@@ -91,10 +91,18 @@ func AdviceToResume(w *model.World, lone *model.Resource) string {
 }
 
 // DecideQuorum is drbd.DecideQuorum, except that quorum is on if an active disk would otherwise be usable before it has
-// been compared with a lone disk. If quorum is already off and the lone disk is active, the satellite sees to that.
+// been compared with a lone disk. If quorum is already off and the lone disk is active, the satellite sees to that, so
+// quorum can stay off until the disks have connected.
 func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 	decision, isOn := drbd.DecideQuorum(in), in.Current == drbd.QuorumMajority
-	if decision.Value != drbd.QuorumOff || in.SetBy == drbd.QuorumByUser {
+	if in.SetBy == drbd.QuorumByUser {
+		return decision
+	}
+	if decision.Value != drbd.QuorumOff {
+		if !isOn && isRunningAlone(w, in.Resource) {
+			return drbd.QuorumDecision{Value: drbd.QuorumOff, Changed: in.Current != drbd.QuorumOff,
+				Reason: "Quorum of resource '" + in.Resource + "' stays off until a second disk has connected."}
+		}
 		return decision
 	}
 	if isOn && isMinorityLeft(w, in.Resource) {
@@ -109,6 +117,18 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 		}
 	}
 	return decision
+}
+
+// isRunningAlone reports whether the lone disk is active and no other disk has connected to it. Quorum would stop its
+// I/O, which also goes on while its satellite is offline.
+func isRunningAlone(w *model.World, definition string) bool {
+	lone := membership.LoneDisks(w, definition)
+	if len(lone) != 1 || lone[0].Inactive {
+		return false
+	}
+	return !slices.ContainsFunc(Replicas(w, definition), func(r *model.Resource) bool {
+		return HasActiveDisk(r) && IsConnected(w, definition, lone[0].Node, r.Node)
+	})
 }
 
 // isMinorityLeft reports whether a disk is inactive, another one is offline, and none is known to have quorum. The

@@ -74,8 +74,9 @@ type DesiredState struct {
 	// Reconnect and Discard list the node IDs of peers whose StandAlone connection should be reestablished.
 	// Discard does so by discarding the local data.
 	Reconnect, Discard []int
-	// AwaitPeers is that of link.DRBD.
+	// AwaitPeers and IsBehind are those of link.DRBD.
 	AwaitPeers []int
+	IsBehind   bool
 	// RecentReconnects lists the node IDs of peers that were reconnected a moment ago.
 	RecentReconnects []int
 	// CancelDiscard lists the node IDs of peers for which an earlier Discard is canceled.

@@ -46,7 +46,7 @@ func (p *planner) attachesUnconfirmedDisk(v Volume) bool {
 		return false
 	}
 	meta := p.o.Lower[v.Number].Meta
-	return slices.ContainsFunc(p.w.AwaitPeers, func(id int) bool { return meta.Bitmap[id] == 0 })
+	return p.w.IsBehind || slices.ContainsFunc(p.w.AwaitPeers, func(id int) bool { return meta.Bitmap[id] == 0 })
 }
 
 // requireQuorum changes a configuration for the time in which the node waits.
