@@ -29,17 +29,24 @@ func TestPredictions(t *testing.T) {
 	tools.SkipIfShort(t, "it takes seconds")
 	totals := map[string]int{}
 	for round := max(*seed, 1); totals["all"] < *predictions && !t.Failed(); round++ {
-		synctest.Test(t, func(t *testing.T) {
-			c := &trial{Cluster: clustertest.WithZones(t, "ABCABC"), t: t, seed: round,
-				rnd: rand.New(rand.NewPCG(round, 4)), user: map[string]string{}, written: map[string]string{}}
-			defer c.Close()
-			c.run(totals)
-		})
+		synctest.Test(t, func(t *testing.T) { runTrial(t, round, totals) })
 	}
 	t.Log(totals)
 	if 3*totals["safe"] < totals["all"] || totals["stopped"] == 0 {
 		t.Errorf("the predictions say too little: %v", totals)
 	}
+}
+
+// Seed 491 fails two of four disks, and then the zone of one of them. The tiebreaker withdraws from the last disk.
+func TestPredictionWithTwoFailedDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { runTrial(t, 491, map[string]int{}) })
+}
+
+func runTrial(t *testing.T, seed uint64, totals map[string]int) {
+	c := &trial{Cluster: clustertest.WithZones(t, "ABCABC"), t: t, seed: seed,
+		rnd: rand.New(rand.NewPCG(seed, 4)), user: map[string]string{}, written: map[string]string{}}
+	defer c.Close()
+	c.run(totals)
 }
 
 // The tiebreaker must stay with the two remaining disks while the node of a failed disk is gone.

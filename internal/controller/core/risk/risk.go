@@ -122,7 +122,14 @@ func (l Layout) keepsQuorum(i int, alive, diskVotes set) bool {
 		return true
 	}
 	isTie := l.quorum == drbd.QuorumMajority && 2*presentDisks == disks
-	return isTie && 2*(present&disklessVotes).len() > diskless
+	return isTie && 2*(present&disklessVotes).len() > diskless && !l.losesTiebreakers(present)
+}
+
+// losesTiebreakers reports whether the rules would isolate the diskless voters from a disk. They do that if the node of
+// a failed disk is gone, and no second disk can confirm that the data is current; see model.IsolationStaleData.
+func (l Layout) losesTiebreakers(present set) bool {
+	failedDisks := l.disks & l.running &^ l.attached
+	return l.disks.len() > 2 && failedDisks&^present != 0 && (present&l.upToDate).len() < 2
 }
 
 // required returns the number of votes that a value of DRBD's options quorum and quorum-minimum-redundancy asks for.
