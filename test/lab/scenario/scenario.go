@@ -61,6 +61,7 @@ func All() []Scenario {
 		writtenAtOnce(1), writtenAtOnce(2), writtenAtOnce(3), writtenAtOnce(4), writtenAtOnce(5),
 		{Name: "replicated/volume-added-while-isolated", Modules: drbd, Binaries: true, Run: volumeAddedWhileIsolated},
 		{Name: "replicated/stale-replica-alone", Modules: drbd, Binaries: true, Run: staleReplicaAlone},
+		{Name: "replicated/stale-disk-after-move", Modules: drbd, Binaries: true, Run: staleDiskAfterMove},
 		{Name: "replicated/stale-disk-activated-first", Nodes: 2, Modules: drbd, Binaries: true,
 			Run: staleDiskActivatedFirst},
 		{Name: "replicated/last-uptodate-deleted", Modules: drbd, Binaries: true, Run: lastUpToDateDeleted},
