@@ -28,7 +28,7 @@ func All() []engine.Rule {
 		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{
 		forEach("track the lone disk", affectedLiveDRBDDefinitions, trackLoneDisk),
-		forEach("resume activations", touchedLiveDefinitions, resumeActivations),
+		forEach("resume activations", affectedLiveDRBDDefinitions, resumeActivations),
 		forEach("mark unreliable peers", touchedLiveDefinitions, markUnreliablePeers),
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
 		forEach("withhold votes in tied zones", affectedLiveDRBDDefinitions, withholdVotes),

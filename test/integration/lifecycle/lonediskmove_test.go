@@ -101,33 +101,71 @@ func TestStaleDiskAwaitsADiskThatItHasNeverSeen(t *testing.T) {
 	}
 }
 
+// useLoneDisk leaves n1 as the only active disk, and opens it.
+func useLoneDisk(c *clustertest.Cluster) {
+	setActive(c, "deactivate", "n2")
+	leaveN1Alone(c)
+	c.HoldOpen("n1")
+}
+
+func TestOfflineDiskIsNotActivatedBesideTheLoneDisk(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		useLoneDisk(c)
+		powerOff(c, "n2")
+		c.ExpectActionableError("POST", dataPath+"/resources/n2/activate", nil, "node 'n2' is offline")
+		c.WriteData("n1", "newer")
+		powerOn(c, "n2")
+		setActive(c, "activate", "n2")
+		c.ExpectData("data", "newer", "n2")
+	})
+}
+
 func TestActivationOfAnUnreachableDiskDoesNotStopAnApplication(t *testing.T) {
-	for name, fail := range map[string][2]func(*clustertest.Cluster){
-		"offline": {
-			func(c *clustertest.Cluster) { powerOff(c, "n2") },
-			func(c *clustertest.Cluster) { powerOn(c, "n2") }},
-		"partitioned": {
-			func(c *clustertest.Cluster) { c.Network.Cut("n1", "n2") },
-			func(c *clustertest.Cluster) { c.Network.HealAll() }},
-	} {
-		t.Run(name, func(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		useLoneDisk(c)
+		c.Network.Cut("n1", "n2")
+		setActive(c, "activate", "n2")
+		c.Node("n1").Stop()
+		time.Sleep(time.Minute) // simulated time
+		c.Node("n1").Start(c.Logger())
+		time.Sleep(time.Minute) // simulated time
+		c.WriteData("n1", "newer")
+		expectNoWrites(t, c, "n2", "n3", "n4")
+		c.Network.HealAll()
+		time.Sleep(time.Minute) // simulated time
+		c.WriteData("n1", "newest")
+		c.ExpectData("data", "newest", "n2")
+	})
+}
+
+func TestNewDiskDoesNotUseADiskThatAwaitsAnOfflineOne(t *testing.T) {
+	for _, node := range []string{"n3", "n4"} {
+		t.Run(node, func(t *testing.T) {
 			withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
 				setActive(c, "deactivate", "n2")
 				leaveN1Alone(c)
-				c.HoldOpen("n1")
-				fail[0](c)
+				powerOff(c, "n1")
 				setActive(c, "activate", "n2")
-				c.Node("n1").Stop()
+				c.Call("POST", dataPath+"/resources/"+node, clustertest.ReplicaRequest(node, "pool"))
 				time.Sleep(time.Minute) // simulated time
-				c.Node("n1").Start(c.Logger())
-				time.Sleep(time.Minute) // simulated time
-				c.WriteData("n1", "newer")
 				expectNoWrites(t, c, "n2", "n3", "n4")
-				fail[1](c)
-				time.Sleep(time.Minute) // simulated time
-				c.WriteData("n1", "newest")
-				c.ExpectData("data", "newest", "n2")
+				powerOn(c, "n1")
+				c.ExpectReads("new", "n1", "n2")
 			})
 		})
 	}
+}
+
+func TestNewDiskDoesNotUseADiskThatRestartedAlone(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		powerOff(c, "n2")
+		leaveN1Alone(c)
+		powerOff(c, "n1")
+		powerOn(c, "n2")
+		c.Call("POST", dataPath+"/resources/n4", clustertest.ReplicaRequest("n4", "pool"))
+		time.Sleep(time.Minute) // simulated time
+		expectNoWrites(t, c, "n2", "n3", "n4")
+		powerOn(c, "n1")
+		c.ExpectReads("new", "n1", "n2")
+	})
 }

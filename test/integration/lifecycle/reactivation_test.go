@@ -149,8 +149,9 @@ func TestOfflineStaleDiskMakesWayForAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := loneDiskOnN3(t)
 		defer c.Close()
-		c.PowerOff("n1")
+		c.Network.Isolate("n1")
 		setActive(c, "activate", "n1")
+		c.PowerOff("n1")
 		c.ExpectActionableError("POST", dataPath+"/resources/n2/activate", nil, "resource deactivate n1 data")
 		setActive(c, "deactivate", "n1")
 		setActive(c, "activate", "n2")

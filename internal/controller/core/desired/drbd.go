@@ -103,15 +103,16 @@ func addQuorumGuards(w *model.World, d *model.Definition, r *model.Resource, out
 		}
 		return
 	}
+	// DRBD does not ask a disk that awaits its peer before it promotes a diskless node.
+	mayMeetWaitingDisk := (r.DRBD.Client || len(lone) > 0) && len(peersToAwait(w, d, r)) > 1
 	// A volume that is being added has no UpToDate disk yet, and a disk that is being attached counts for itself.
 	isAdding := slices.ContainsFunc(out.Volumes, func(v link.DRBDVolume) bool { return v.Adding })
-	// While the lone disk is inactive, nothing is in use, so the guard cannot interrupt I/O during those changes.
-	isChanging := isAdding || r.Toggle != model.ToggleNone
+	// Stale data is worse than a short interruption, and while the lone disk is inactive, nothing is in use.
+	mayMeetOlderDisk := mayMeetWaitingDisk && len(lone) > 0
+	isChanging := isAdding || (r.Toggle != model.ToggleNone && !mayMeetOlderDisk)
 	if i < 0 || (isChanging && !missesLoneDisk) {
 		return
 	}
-	// DRBD does not ask a disk that awaits its peer before it promotes a client.
-	mayMeetWaitingDisk := (r.DRBD.Client || len(lone) > 0) && len(peersToAwait(w, d, r)) > 1
 	// Only the metadata of the other disks records the vote of an inactive disk.
 	missesVote := out.Options[i].Value == drbd.QuorumMajority && len(membership.InactiveVoters(w, d.Name)) > 0
 	if mayMeetWaitingDisk || missesVote {

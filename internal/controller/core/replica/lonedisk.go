@@ -36,6 +36,12 @@ func ActivationBlocker(w *model.World, r *model.Resource) *Blocker {
 		return nil
 	}
 	for _, lone := range membership.LoneDisks(w, r.Definition) {
+		if !w.Online(r.Node) && !r.RanAlone && !lone.Inactive {
+			return &Blocker{
+				Cause: fmt.Sprintf("node '%s' is offline, and its missing vote could stop the only active disk, on "+
+					"node '%s'", r.Node, lone.Node),
+				Correction: adviceToRun(w, r)}
+		}
 		for o := range w.Resources.Under(r.Definition) {
 			hasVote := HasActiveDisk(o) || (IsAddingDisk(o) && !o.Inactive)
 			// An empty replacement waits for quorum, which needs both lone disks.
