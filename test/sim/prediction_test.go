@@ -37,9 +37,15 @@ func TestPredictions(t *testing.T) {
 	}
 }
 
-// Seed 491 fails two of four disks, and then the zone of one of them. The tiebreaker withdraws from the last disk.
-func TestPredictionWithTwoFailedDisks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { runTrial(t, 491, map[string]int{}) })
+func TestPredictionsThatWereWrong(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"the tiebreaker withdraws after two disks have failed": 491,
+		"the target of a stalled resync has the deciding vote": 877,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runTrial(t, seed, map[string]int{}) })
+		})
+	}
 }
 
 func runTrial(t *testing.T, seed uint64, totals map[string]int) {

@@ -30,6 +30,11 @@ func (p *planner) recoverFromStall() error {
 			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will "+
 				"be reconnected once the volume is no longer in use, or once another node has all of its data.",
 				stall.Volume, p.o.State.Connections[stall.Peer].Name)
+		case stall.RemainingKiB > 0 && p.mayHoldDecidingVote():
+			p.out.Stalled = true
+			p.wait("The resync of volume %d from %s has stalled, and a reconnect could cost the Primary its quorum. "+
+				"The peer will be reconnected once the missing disks are back, or the volume is no longer in use.",
+				stall.Volume, p.o.State.Connections[stall.Peer].Name)
 		default:
 			p.out.Stalled = true
 			p.reconnectStalled(stall)
@@ -44,6 +49,17 @@ func (p *planner) recoverFromStall() error {
 // on its connection: a reconnect would suspend their I/O, whereas the stall does not affect them.
 func (p *planner) shouldTolerate(stall Stall) bool {
 	return stall.RemainingKiB > 0 && p.o.State.InUse() && !p.hasDataWithout(stall.Peer)
+}
+
+// mayHoldDecidingVote reports whether a peer is Primary while a disk is missing. The source of a resync may then need
+// the vote of its target, and a tiebreaker does not restore quorum after a reconnect.
+func (p *planner) mayHoldDecidingVote() bool {
+	links := p.o.State.Connections
+	isPrimary := func(n Node) bool { return links[n.NodeID].PeerRole == drbd.RolePrimary }
+	isMissing := func(n Node) bool { return links[n.NodeID].Connection != drbd.Connected }
+	isMajority := func(o Option) bool { return o.Name == "quorum" && o.Value == drbd.QuorumMajority }
+	return slices.ContainsFunc(p.w.Resource.Options, isMajority) &&
+		slices.ContainsFunc(p.w.Resource.peers(), isPrimary) && slices.ContainsFunc(p.diskfulPeers(), isMissing)
 }
 
 // reconnectStalled drops the connection that a stall depends on.
