@@ -272,7 +272,7 @@ while [ -e /run/load ]; do
 	dd if=/dev/urandom of=/mnt/f$((i%8)) bs=64k count=4 conv=fsync status=none || { echo failed >/run/load-failed; exit 1; }
 	now=$(date +%s%N); pause=$(( (now-last)/1000000 )); last=$now
 	[ $pause -gt $longest ] && longest=$pause
-	echo $i $longest >/run/load-count
+	echo $i $longest >/run/load-count.new; mv /run/load-count.new /run/load-count
 done
 (cd /mnt && sha256sum f? >sums && sync)
 END
