@@ -37,6 +37,7 @@ type Services struct {
 	Statistics          *StatisticsService
 	StoragePools        *StoragePoolService
 	Trash               *TrashService
+	Volumes             *VolumeService
 	VolumeDefinitions   *VolumeDefinitionService
 }
 
@@ -68,8 +69,24 @@ func newServices(c *Client) Services {
 		Statistics:          &StatisticsService{c},
 		StoragePools:        &StoragePoolService{c},
 		Trash:               &TrashService{c},
+		Volumes:             &VolumeService{c},
 		VolumeDefinitions:   &VolumeDefinitionService{c},
 	}
+}
+
+// VolumeService calls the endpoints at /v1/volumes.
+type VolumeService struct{ c *Client }
+
+// List sends GET /v1/volumes.
+// List each resource with its size, health, replicas and last backup.
+func (s *VolumeService) List(ctx context.Context, opts ...Option) ([]v1.VolumeSummary, error) {
+	return get[[]v1.VolumeSummary](ctx, s.c, path("volumes"), opts)
+}
+
+// Get sends GET /v1/volumes/{resource}.
+// Get the size, health, replicas and last backup of a resource.
+func (s *VolumeService) Get(ctx context.Context, resource string, opts ...Option) (v1.VolumeSummary, error) {
+	return get[v1.VolumeSummary](ctx, s.c, path("volumes", resource), opts)
 }
 
 // Get sends GET /v1/resource-groups/{resource_group}.

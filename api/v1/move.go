@@ -5,6 +5,8 @@ package v1
 type MoveRequest struct {
 	// ToPool is the destination on the same node. If it is empty, the disks move to other nodes.
 	ToPool string `json:"to_pool,omitempty"`
+	// ToNode is the node to which one disk of a resource moves. If it is empty, the placer chooses.
+	ToNode string `json:"to_node,omitempty"`
 	// AllowDegraded accepts one replica fewer during a move to ToPool if no node can hold a temporary replica.
 	AllowDegraded bool `json:"allow_degraded,omitempty"`
 }

@@ -53,7 +53,8 @@ func openAPIDocument(t *testing.T, types apiTypes, list []endpoint) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(data) + "\n"
+	// Objects with one field are frequent, and take one line to keep the document small.
+	return regexp.MustCompile(`\{\n +(".*[^,{[\n])\n +\}`).ReplaceAllString(string(data), "{$1}") + "\n"
 }
 
 // loadParameters reads the parameters, by location and name, such as "query.limit".

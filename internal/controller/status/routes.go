@@ -23,6 +23,14 @@ func Routes() []route.Route {
 			Access:  authz.Readers,
 			Summary: "Get the health of the cluster and its alerts.",
 		}),
+		route.Read("GET /v1/volumes", listVolumes, route.Spec{
+			Name: "Volume.List", Access: authz.Readers, Query: "resources",
+			Summary: "List each resource with its size, health, replicas and last backup.",
+		}),
+		route.Read("GET /v1/volumes/{resource}", getVolume, route.Spec{
+			Name: "Volume.Get", Access: authz.Readers,
+			Summary: "Get the size, health, replicas and last backup of a resource.",
+		}),
 		route.Read("GET /v1/explain/nodes/{node}", explainNode, route.Spec{
 			Access:  authz.Readers,
 			Summary: "Explain the state of a node and its replicas.",

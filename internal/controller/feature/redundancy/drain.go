@@ -26,6 +26,8 @@ func Drain(tx *model.Tx, pool *model.Pool, in v1.MoveRequest) ([]v1.ApiCallRc, e
 			Fix("See 'storage-pool list -n %s'.", pool.Node)
 	case in.AllowDegraded && in.ToPool == "":
 		return nil, refuse.Because("field 'allow_degraded' applies only to a move within a node").Fix("Add --to-pool.")
+	case in.ToNode != "":
+		return nil, refuse.Because("field 'to_node' applies only to the move of one disk").Fix("Omit the field.")
 	case !tx.Online(pool.Node):
 		return nil, refuse.Because("its node is offline").Fix("Bring the node online, or use 'node evict'.")
 	}
@@ -57,6 +59,8 @@ func (p *planner) move(r *model.Resource, in v1.MoveRequest) error {
 	switch cause = cmp.Or(cause, blocker); {
 	case cause != "":
 		p.skip(r, cause)
+	case in.ToNode != "":
+		return p.toNode(k, in.ToNode)
 	case in.ToPool == "":
 		return p.toOtherNode(k)
 	case !strings.EqualFold(k.at.Pool, in.ToPool):
@@ -95,6 +99,11 @@ func Move(tx *model.Tx, d *model.Definition, node string, in v1.MoveRequest) ([]
 		return nil, refuse.Because("it has no disk on node '%s'", node).Fix("See 'resource list -r %s'.", d.Name)
 	case in.AllowDegraded && in.ToPool == "":
 		return nil, refuse.Because("field 'allow_degraded' applies only to a move within a node").Fix("Add --to-pool.")
+	case in.ToNode != "" && in.ToPool != "":
+		return nil, refuse.Because("field 'to_pool' moves a disk within its node, and 'to_node' to another").
+			Fix("Specify only one of them.")
+	case in.ToNode != "" && node == "":
+		return nil, refuse.Because("field 'to_node' needs the node whose disk moves").Fix("Specify that node.")
 	}
 	p := newPlanner(tx)
 	for _, r := range disksToMove(tx.World, d, node, in.ToPool) {

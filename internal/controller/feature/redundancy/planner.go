@@ -29,6 +29,8 @@ type planner struct {
 	byLocation  map[model.Location]*placer.Pool
 	relocations map[string]*placement.Relocation
 	moves       map[string][]model.Move
+	// targetNode, if set, is the only node to which a disk may move.
+	targetNode string
 	// skipped explains, for each replica that the request covers but the operation does not, why that is so.
 	skipped []string
 }
@@ -121,7 +123,7 @@ func (p *planner) findTargets(
 ) ([]*placer.Pool, error) {
 	// That a node has a disk already is no useful reason for a failure, unless all nodes have one.
 	others := slices.DeleteFunc(slices.Clone(p.pools), func(pool *placer.Pool) bool {
-		return relocation.HasDiskOn(pool.Node)
+		return relocation.HasDiskOn(pool.Node) || (p.targetNode != "" && pool.Node != p.targetNode)
 	})
 	if len(others) == 0 {
 		return nil, errors.New("every node with storage already has a disk of the resource")
@@ -173,6 +175,30 @@ func (p *planner) toOtherNode(k disk) error {
 	if err != nil {
 		return refusal(k, v1.FailNotEnoughNodes).Because("%s", causeOf(err)).Fix("Add a node or storage, or relax " +
 			"the constraints of the resource group. To use another pool of the same node, specify it with --to-pool.")
+	}
+	p.add(k, model.Move{From: k.at}, to)
+	return nil
+}
+
+// toNode plans to move a disk to the best pool on the given node. The constraints of the resource group still apply.
+func (p *planner) toNode(k disk, node string) error {
+	n, err := apicall.FindNode(p.tx.World, node)
+	if err != nil {
+		return err
+	}
+	if r, ok := p.tx.Resources.Get(k.d.Name, n.Name); ok && r.Diskless == model.Diskful {
+		return refusal(k, v1.FailExistsResource).Because("node '%s' already has a disk of the resource", n.Name).
+			Fix("Choose another node.")
+	}
+	if !slices.ContainsFunc(p.pools, func(pool *placer.Pool) bool { return pool.Node == n.Name }) {
+		return refusal(k, v1.FailNotFoundStoragePool).Because("node '%s' has no diskful storage pool", n.Name).
+			Fix("Create a pool there, or choose another node.")
+	}
+	p.targetNode = n.Name
+	to, err := p.findTarget(k)
+	if err != nil {
+		return refusal(k, v1.FailNotEnoughNodes).Because("node '%s' cannot take the disk: %s", n.Name, causeOf(err)).
+			Fix("Choose another node, or relax the constraints of the resource group.")
 	}
 	p.add(k, model.Move{From: k.at}, to)
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -32,18 +33,10 @@ type ProtectedRow struct {
 	Name      string
 	Snapshots int
 	Newest    time.Time
-	// Backup is the start time of the newest valid backup, and Remote is where it is stored.
-	Backup time.Time
-	Remote string
-	// InBucket means that the backup is in an S3 bucket, so this cluster can restore and verify it.
-	InBucket bool
-	// Verified is the time of the last verification or restore test.
-	Verified time.Time
+	backup.Latest
 	// Next is the time of the next scheduled backup.
 	Next time.Time
-	// Problem is the reason why the last backup failed.
-	Problem string
-	Tone    Tone
+	Tone Tone
 }
 
 // TransferRow is a backup or restore in progress.
@@ -160,7 +153,7 @@ func activeTransfers(f Facts, text string) []TransferRow {
 }
 
 func protectedRow(w *model.World, d *model.Definition, next time.Time) ProtectedRow {
-	row := ProtectedRow{Name: d.Name, Next: next, Tone: ToneHealthy}
+	row := ProtectedRow{Name: d.Name, Latest: backup.LatestOf(w, d), Next: next, Tone: ToneHealthy}
 	for s := range w.UserSnapshots(d.Name) {
 		if created := snapshotOf(s).Created; !created.IsZero() {
 			row.Snapshots++
@@ -168,39 +161,6 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 				row.Newest = created
 			}
 		}
-	}
-	var failed, succeeded time.Time
-	for t := range w.Transfers.Under(d.Name) {
-		irrelevant := t.Kind == model.TransferRestore || t.Kind == model.TransferDelete
-		switch {
-		case t.Active() || t.Aborted || irrelevant: // says nothing about the latest backup
-		case t.Problem != "":
-			if t.Requested.After(failed) {
-				failed, row.Problem = t.Requested, t.Problem
-			}
-		case t.Kind == model.TransferBackup:
-			if t.Requested.After(succeeded) {
-				succeeded = t.Requested
-			}
-			if t.DataTime().After(row.Backup) {
-				row.Backup, row.Remote, row.InBucket = t.DataTime(), t.Remote, t.To == nil
-			}
-		case t.Requested.After(row.Verified):
-			row.Verified = t.Requested
-		}
-	}
-	if failed.Before(succeeded) {
-		row.Problem = ""
-	}
-	for r := range w.Remotes.All {
-		for _, damage := range r.Damage {
-			if model.Key(damage.Resource) == model.Key(d.Name) {
-				row.Problem = "Backup " + damage.Backup + " is damaged: " + damage.Reason
-			}
-		}
-	}
-	if d.BackupOverdue {
-		row.Problem = cmp.Or(row.Problem, "There is no intact backup within the RPO.")
 	}
 	switch {
 	case row.Problem != "":

@@ -3,26 +3,25 @@ package page
 import (
 	"fmt"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // volumeLabel returns the label for the state of a volume.
 func volumeLabel(d *model.Definition, h health.Health) Label {
-	switch {
-	case d.Deleting != nil:
+	switch h.Condition(d) {
+	case v1.VolumeDeleting:
 		return Label{ToneInProgress, "working", "Deleting"}
-	case h.StandAlone:
+	case v1.VolumeDisconnected:
 		return Label{ToneBad, "bad", "Disconnected"}
-	case len(h.Suspended) > 0:
+	case v1.VolumeSuspended:
 		return Label{ToneBad, "bad", "I/O suspended"}
-	}
-	switch h.State {
-	case health.StateUnavailable:
+	case v1.VolumeUnavailable:
 		return Label{ToneBad, "bad", "Unavailable"}
-	case health.StateUnknown:
+	case v1.VolumeUnknown:
 		return Label{ToneAttention, "unknown", "Unknown"}
-	case health.StateDegraded:
+	case v1.VolumeDegraded:
 		if len(h.Disconnected) > 0 && h.Usable == h.Desired {
 			return Label{ToneAttention, "attention", "Disconnected"}
 		}
@@ -30,20 +29,20 @@ func volumeLabel(d *model.Definition, h health.Health) Label {
 			return Label{ToneAttention, "attention", "Degraded"}
 		}
 		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d replicas", h.Usable, h.Desired)}
-	case health.StateUnreplicated:
+	case v1.VolumeUnreplicated:
 		return Label{ToneAttention, "attention", "Not replicated"}
-	case health.StateSyncing:
+	case v1.VolumeSyncing:
 		return Label{ToneInProgress, "working", "Syncing"}
-	case health.StateCreating:
+	case v1.VolumeCreating:
 		return Label{ToneInProgress, "working", "Creating"}
-	case health.StatePending:
+	case v1.VolumePending:
 		return Label{ToneUnknown, "unknown", "Waiting for nodes"}
-	case health.StateEmpty:
+	case v1.VolumeEmpty:
 		if len(d.Volumes) > 0 {
 			return Label{ToneAttention, "attention", "No replica"}
 		}
 		return Label{ToneUnknown, "none", "Not placed"}
-	case health.StateHealthy: // returned below
+	case v1.VolumeHealthy: // returned below
 	}
 	return Label{ToneHealthy, "good", "Healthy"}
 }
@@ -51,23 +50,19 @@ func volumeLabel(d *model.Definition, h health.Health) Label {
 // replicaLabel returns the label for the state of a diskful replica.
 func replicaLabel(c health.ReplicaState) Label {
 	switch c {
-	case health.ReplicaUnreplicated:
-		return Label{ToneAttention, "attention", "not replicated"}
-	case health.ReplicaCreating:
-		return Label{ToneInProgress, "working", "creating"}
-	case health.ReplicaSyncing:
-		return Label{ToneInProgress, "working", "syncing"}
+	case health.ReplicaUnreplicated, health.ReplicaStale:
+		return Label{ToneAttention, "attention", c.Text()}
+	case health.ReplicaCreating, health.ReplicaSyncing:
+		return Label{ToneInProgress, "working", c.Text()}
 	case health.ReplicaPending:
-		return Label{ToneUnknown, "unknown", "waiting for node"}
+		return Label{ToneUnknown, "unknown", c.Text()}
 	case health.ReplicaOffline:
-		return Label{ToneAttention, "unknown", "node offline"}
+		return Label{ToneAttention, "unknown", c.Text()}
 	case health.ReplicaFailed:
-		return Label{ToneBad, "bad", "failed"}
-	case health.ReplicaStale:
-		return Label{ToneAttention, "attention", "not up to date"}
+		return Label{ToneBad, "bad", c.Text()}
 	case health.ReplicaHealthy: // returned below
 	}
-	return Label{ToneHealthy, "good", "up to date"}
+	return Label{ToneHealthy, "good", c.Text()}
 }
 
 // severity returns the sort order of a tone. Lower values need more attention.

@@ -215,17 +215,12 @@ func volumeRow(w *model.World, d *model.Definition, h health.Health, l Label) Vo
 }
 
 func disklessLabel(r *model.Resource) Label {
+	text := health.DescribeDiskless(r)
 	switch {
-	case r.Deleting != nil:
-		return Label{ToneInProgress, "working", "deleting"}
-	case r.Inactive:
-		return Label{ToneUnknown, "none", "inactive"}
-	case replica.IsRemovingDisk(r):
-		return Label{ToneInProgress, "working", "removing disk"}
-	case r.Diskless == model.Tiebreaker:
-		return Label{ToneHealthy, "none", "tiebreaker"}
-	case r.DRBD != nil && r.DRBD.Client:
-		return Label{ToneHealthy, "none", "client without a vote"}
+	case r.Inactive && r.Deleting == nil:
+		return Label{ToneUnknown, "none", text}
+	case r.Deleting != nil, replica.IsRemovingDisk(r):
+		return Label{ToneInProgress, "working", text}
 	}
-	return Label{ToneHealthy, "none", "diskless"}
+	return Label{ToneHealthy, "none", text}
 }

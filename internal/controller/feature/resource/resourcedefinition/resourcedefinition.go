@@ -269,7 +269,9 @@ func Remove(tx *model.Tx, n string) ([]v1.ApiCallRc, error) {
 			return nil, f.Because("resource '%s' is being cloned from it", c.Name).
 				Fix("Repeat the command when the clone is complete, or delete that resource first.")
 		}
-		return nil, f.Because("snapshot '%s' exists", s.Name).Fix("Delete its snapshots first.")
+		return nil, f.Because("snapshot '%s' exists", s.Name).
+			Fix("Delete its snapshots first, starting with 'snapshot delete %s %s'. The trash does not keep them.",
+				d.Name, s.Name)
 	}
 	now := tx.Now
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {

@@ -1,0 +1,79 @@
+package health
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Condition returns the one word that the API, the command line and the web UI show for a resource.
+func (h Health) Condition(d *model.Definition) v1.VolumeHealth {
+	switch {
+	case d.Deleting != nil:
+		return v1.VolumeDeleting
+	case h.StandAlone:
+		return v1.VolumeDisconnected
+	case len(h.Suspended) > 0:
+		return v1.VolumeSuspended
+	}
+	switch h.State {
+	case StateHealthy:
+		return v1.VolumeHealthy
+	case StateUnavailable:
+		return v1.VolumeUnavailable
+	case StateDegraded:
+		return v1.VolumeDegraded
+	case StateUnreplicated:
+		return v1.VolumeUnreplicated
+	case StateSyncing:
+		return v1.VolumeSyncing
+	case StateCreating:
+		return v1.VolumeCreating
+	case StatePending:
+		return v1.VolumePending
+	case StateEmpty:
+		return v1.VolumeEmpty
+	case StateUnknown: // returned below
+	}
+	return v1.VolumeUnknown
+}
+
+// Text describes the state to a user.
+func (s ReplicaState) Text() string {
+	switch s {
+	case ReplicaHealthy:
+		return "up to date"
+	case ReplicaUnreplicated:
+		return "not replicated"
+	case ReplicaCreating:
+		return "creating"
+	case ReplicaSyncing:
+		return "syncing"
+	case ReplicaPending:
+		return "waiting for node"
+	case ReplicaOffline:
+		return "node offline"
+	case ReplicaFailed:
+		return "failed"
+	case ReplicaStale:
+		return "not up to date"
+	}
+	return "unknown"
+}
+
+// DescribeDiskless describes a replica that is not in Health.Replicas.
+func DescribeDiskless(r *model.Resource) string {
+	switch {
+	case r.Deleting != nil:
+		return "deleting"
+	case r.Inactive:
+		return "inactive"
+	case replica.IsRemovingDisk(r):
+		return "removing disk"
+	case r.Diskless == model.Tiebreaker:
+		return "tiebreaker"
+	case r.DRBD != nil && r.DRBD.Client:
+		return "client without a vote"
+	}
+	return "diskless"
+}

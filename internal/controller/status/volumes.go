@@ -1,0 +1,95 @@
+package status
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/protection"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+func listVolumes(w *model.World, r *route.Request) ([]v1.VolumeSummary, error) {
+	out, names := []v1.VolumeSummary{}, route.NameFilter(r, "resources")
+	for d := range w.Definitions.All {
+		if names.Has(d.Name) {
+			out = append(out, summarize(w, d))
+		}
+	}
+	return out, nil
+}
+
+func getVolume(w *model.World, r *route.Request) (v1.VolumeSummary, error) {
+	d, err := apicall.FindDefinition(w, r.Param("resource"))
+	if err != nil {
+		return v1.VolumeSummary{}, err
+	}
+	return summarize(w, d), nil
+}
+
+func summarize(w *model.World, d *model.Definition) v1.VolumeSummary {
+	h, latest := health.Of(w, d), backup.LatestOf(w, d)
+	out := v1.VolumeSummary{
+		Name: d.Name, UUID: d.UUID, ResourceGroup: d.Group, Health: h.Condition(d),
+		DesiredReplicas: h.Desired, UsableReplicas: h.Usable, Replicas: []v1.ReplicaSummary{},
+		Encrypted: isEncrypted(w, d), Protected: protection.Covers(w, d), BackupProblem: latest.Problem,
+		Snapshots: len(slices.Collect(w.UserSnapshots(d.Name))),
+	}
+	if !latest.Backup.IsZero() {
+		out.LastBackup = latest.Backup.UnixMilli()
+	}
+	for _, v := range d.Volumes {
+		out.SizeKiB += v.SizeKiB
+	}
+	for r := range w.Resources.Under(d.Name) {
+		summary, usedKiB := summarizeReplica(w, r, h)
+		out.Replicas = append(out.Replicas, summary)
+		if usedKiB != nil && (out.UsedKiB == nil || *usedKiB > *out.UsedKiB) {
+			out.UsedKiB = usedKiB
+		}
+	}
+	return out
+}
+
+// summarizeReplica also returns the space that the replica occupies, or nil if it is unknown or has no disk.
+func summarizeReplica(w *model.World, r *model.Resource, h health.Health) (out v1.ReplicaSummary, usedKiB *int64) {
+	out = v1.ReplicaSummary{Node: r.Node, State: health.DescribeDiskless(r)}
+	if state, ok := h.Replicas.Lookup(r.Node); ok {
+		out.State = state.Text()
+	}
+	if r.Diskless == model.Diskful && len(r.Volumes) > 0 {
+		out.StoragePool = r.Volumes[0].Pool
+	}
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok || !w.Online(r.Node) {
+		return out, nil
+	}
+	out.InUse = st.InUse
+	var allocatedKiB int64
+	for _, v := range st.Volumes {
+		allocatedKiB += v.AllocatedKiB
+		if v.DevicePath != "" {
+			out.Devices = append(out.Devices, v.DevicePath)
+		}
+	}
+	if out.StoragePool == "" || len(st.Volumes) == 0 {
+		return out, nil
+	}
+	return out, &allocatedKiB
+}
+
+func isEncrypted(w *model.World, d *model.Definition) (hasDisk bool) {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Diskless != model.Diskful {
+			continue
+		}
+		if !model.HasLayer(r.Stack, v1.LayerTypeLuks) {
+			return false
+		}
+		hasDisk = true
+	}
+	return hasDisk
+}
