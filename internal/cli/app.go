@@ -23,26 +23,40 @@ type App struct {
 
 	// session holds the state that persists between the commands of an interactive session.
 	session session
+	// report collects the output if --json was given.
+	report *report
 }
 
 // Run runs the client and returns its exit code. words holds the arguments without the name of the binary.
 func (a *App) Run(ctx context.Context, words []string) int {
+	if IsLinstor(a.Prog) {
+		a.Commands = withoutNative(a.Commands)
+	}
 	if len(words) > 0 && words[0] == completeWord {
 		a.Complete(ctx, words[1:])
 		return ExitOK
 	}
 	prefix, conf, err := a.presetOptions(words)
+	if !IsLinstor(a.Prog) && wantsJSON(slices.Concat(prefix, words)) {
+		a.startReport()
+	}
 	if err != nil {
-		return a.reportResult(nil, err)
+		return a.finishReport(a.reportResult(nil, err))
 	}
 	// The preset options are placed before the command line. Explicit options therefore override them, and
 	// they are never parsed as arguments of a subcommand.
-	globals, rest, err := globalSpec(a.Prog, true).Parse(append(prefix, words...), nil)
+	return a.finishReport(a.runLine(ctx, append(prefix, words...), conf))
+}
+
+// runLine runs a command line that starts with the global options.
+func (a *App) runLine(ctx context.Context, words []string, conf config) int {
+	globals, rest, err := globalSpec(a.Prog, true).Parse(words, nil)
 	if err != nil {
 		return a.reportResult(nil, a.withCommandList(err))
 	}
-	if globals.Bool(args.HelpDest) {
-		fmt.Fprint(a.Env.Out, a.help())
+	isNewcomer := len(rest) == 0 && !globals.Bool("version") && a.Env.InTTY && !IsLinstor(a.Prog)
+	if globals.Bool(args.HelpDest) || isNewcomer {
+		fmt.Fprint(a.Env.Out, a.help(false))
 		return ExitOK
 	}
 	if globals.Bool("version") {
@@ -86,15 +100,7 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 	}
 	prog := a.Prog + " " + strings.Join(path, " ")
 	if cmd.RunVerbatim != nil && (cmd.UsesController == nil || !cmd.UsesController(rest)) {
-		if globals.Bool("dry-run") {
-			return a.reportResult(nil, Exitf(ExitArgs, "Error: '%s' does not support --dry-run; nothing was done",
-				prog))
-		}
-		err := cmd.RunVerbatim(ctx, &a.Env, rest)
-		if err == nil && (slices.Equal(rest, []string{"--help"}) || slices.Equal(rest, []string{"-h"})) {
-			fmt.Fprint(a.Env.Out, examplesHelp(a.Prog, cmd))
-		}
-		return a.reportResult(nil, err)
+		return a.reportResult(nil, a.runVerbatim(ctx, cmd, prog, rest, globals))
 	}
 	if cmd.Run == nil {
 		return a.runGroup(cmd, prog, rest)
@@ -110,6 +116,9 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 	if values.Bool(args.HelpDest) {
 		fmt.Fprint(a.Env.Out, spec.Help(a.Env.Width), examplesHelp(a.Prog, cmd))
 		return ExitOK
+	}
+	if globals.Bool("json") && (cmd.Streams || a.session.active) {
+		return a.reportResult(nil, unsupportedOption(prog, "json"))
 	}
 	if err := applyDefaults(conf, path, spec, values); err != nil {
 		return a.reportResult(nil, err)
@@ -133,6 +142,25 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 		ctx = client.RequireDryRun(ctx) // in case the command forgets Opts
 	}
 	return a.reportResult(call, cmd.Run(ctx, call))
+}
+
+// runVerbatim runs a command that has its own grammar, which may include an option --json of its own.
+func (a *App) runVerbatim(ctx context.Context, cmd *Command, prog string, words []string, globals *args.Values) error {
+	for _, option := range []string{"dry-run", "json"} {
+		if globals.Bool(option) {
+			return unsupportedOption(prog, option)
+		}
+	}
+	a.dropReport()
+	err := cmd.RunVerbatim(ctx, &a.Env, words)
+	if err == nil && (slices.Equal(words, []string{"--help"}) || slices.Equal(words, []string{"-h"})) {
+		fmt.Fprint(a.Env.Out, examplesHelp(a.Prog, cmd))
+	}
+	return err
+}
+
+func unsupportedOption(prog, option string) error {
+	return Usagef("Error: '%s' does not support --%s; nothing was done", prog, option)
 }
 
 // applyDefaults merges the command's defaults from the configuration files into values.
@@ -194,7 +222,11 @@ func (a *App) runGroup(cmd *Command, prog string, rest []string) int {
 	return a.reportResult(nil, &args.Error{Prog: prog, Usage: groupUsage(prog, cmd.Sub, a.Env.Width), Msg: msg})
 }
 
-func (a *App) help() string {
+// help returns the help of the client. Unless all is set, it may be only an overview.
+func (a *App) help(all bool) string {
+	if !all && !IsLinstor(a.Prog) {
+		return overview
+	}
 	text := globalSpec(a.Prog, true).Help(a.Env.Width)
 	root := &Command{Sub: a.Commands, Examples: []string{"status", "resource list", "resource create --help"}}
 	return text + "\n" + groupHelp(a.Prog, root, a.Env.Width)
@@ -215,6 +247,10 @@ func (a *App) reportResult(c *Call, err error) int {
 	var api *client.APIError
 	var connect *client.ConnectError
 	var timeout *client.TimeoutError
+	hasReplies := errors.As(err, &api) && len(api.RCs) > 0 && c != nil
+	if a.report != nil && err != nil && !hasReplies && !errors.Is(err, errCurl) {
+		a.report.addFailure(err)
+	}
 	switch {
 	case err == nil:
 		return ExitOK

@@ -44,6 +44,24 @@ func (c *Call) Prog() string { return c.App.Prog }
 // Printf writes to standard output.
 func (c *Call) Printf(format string, a ...any) { fmt.Fprintf(c.Env.Out, format, a...) }
 
+// Warnf prints a warning to standard error, where it does not disturb a script that reads the output.
+func (c *Call) Warnf(format string, a ...any) {
+	text := fmt.Sprintf(format, a...)
+	if c.IsLinstor() {
+		fmt.Fprintf(c.Env.Err, "%s %s\n", c.Paint("WARNING:", table.Yellow), text)
+		return
+	}
+	c.ShowReply(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: text})
+}
+
+// ShowProgress shows one line on a terminal, in place of the previous one. An empty line removes it.
+func (c *Call) ShowProgress(line string) {
+	if c.Env.OutTTY && !c.Globals.MachineReadable {
+		// The last column stays empty, so that the cursor does not move to the next line.
+		c.Printf("%s%.*s", table.ClearLine, c.Env.Width-1, line)
+	}
+}
+
 // Table returns a table that honors the global options and the command's --pastable option.
 func (c *Call) Table() *table.Table {
 	plain := c.Args.Bool("pastable")
@@ -102,7 +120,7 @@ func (c *Call) connect() (*client.Client, error) {
 	cfg := client.Config{
 		Controllers:       c.Globals.Controllers,
 		Timeout:           c.Globals.Timeout,
-		UserAgent:         "holdfast/" + shortVersion(c.App.Version),
+		UserAgent:         "holdfast/" + c.ClientVersion(),
 		User:              c.Globals.User,
 		Password:          c.Globals.Password,
 		AllowInsecureAuth: c.Globals.AllowInsecureAuth,
@@ -205,8 +223,9 @@ func (c *Call) hostTokenFile() string {
 	return client.TokenFile
 }
 
-func shortVersion(s string) string {
-	s, _, _ = strings.Cut(s, ";")
+// ClientVersion returns the version number of the client.
+func (c *Call) ClientVersion() string {
+	s, _, _ := strings.Cut(c.App.Version, ";")
 	if f := strings.Fields(s); len(f) > 0 {
 		return f[len(f)-1]
 	}

@@ -3,7 +3,9 @@
 // and are registered in package all. This package holds their shared code: global options, configuration,
 // replies, tables, JSON, sizes and dates.
 //
-// Existing scripts must keep working, so names, columns, JSON and exit codes match the linstor client.
+// Invoked as holdfast, the client has further commands, short messages, problems on standard error, the option
+// --json, and an exit code that reflects every failure. Invoked as linstor, existing scripts must keep working, so
+// names, columns, JSON and exit codes match the linstor client.
 // Extensions (command name prefixes, --dry-run, explain, watch) never change the meaning of a command line
 // that the linstor client accepts.
 //
@@ -50,6 +52,10 @@ type Command struct {
 	// UsesController, if set, reports whether this invocation goes through the controller. It is then handled
 	// by Args and Run instead of RunVerbatim.
 	UsesController func(words []string) bool
+	// Native marks a command that does not exist under LINSTOR's names; see IsLinstor.
+	Native bool
+	// Streams marks a command whose output is not one document, so that it does not support --json.
+	Streams bool
 	// Local marks a command that needs no controller and never connects.
 	Local bool
 	// AllowedInTransaction marks a command that may run during a resource creation transaction.

@@ -63,7 +63,7 @@ func (a *App) candidates(ctx context.Context, before []string, partial string) [
 	case cmd.Run == nil:
 		return commandsOf(cmd.Sub)
 	}
-	spec := &args.Spec{Global: globalSpec(a.Prog, false)}
+	spec := &args.Spec{Prog: a.Prog, Global: globalSpec(a.Prog, false)}
 	if cmd.Args != nil {
 		cmd.Args(spec)
 	}
@@ -134,6 +134,7 @@ func nameKinds() map[string]string {
 		"node":                "node",
 		"resource-definition": "resource",
 		"volume-definition":   "resource",
+		"volume":              "resource",
 		"resource-group":      "group",
 		"volume-group":        "group",
 		"storage-pool":        "pool",

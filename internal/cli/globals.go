@@ -43,6 +43,9 @@ func globalSpec(prog string, stopAtCommand bool) *args.Spec {
 	s.Flag("--curl", "print the equivalent curl commands instead of sending requests")
 	s.Opt("--controllers", "comma-separated controllers, such as linstor://host1:port,host2; overrides LS_CONTROLLERS")
 	s.Flag("-m,--machine-readable", "print JSON")
+	if !IsLinstor(prog) {
+		s.Flag("--json", "print one JSON object with the fields ok, messages and result")
+	}
 	s.Opt("--output-version", "version of the JSON format; can also be set with LS_OUTPUT_VERSION").Choose("v0", "v1")
 	s.Flag("--verbose,-V", "print which controller is used")
 	s.Opt("-t,--timeout", "seconds to wait for a response").Range(0, 1<<31-1)
@@ -66,7 +69,7 @@ func (a *App) globals(v *args.Values) Globals {
 		NoUTF8:            v.Bool("no-utf8") || !a.Env.UTF8,
 		WarnAsError:       v.Bool("warn-as-error"),
 		Curl:              v.Bool("curl"),
-		MachineReadable:   v.Bool("machine-readable"),
+		MachineReadable:   v.Bool("machine-readable") || a.report != nil,
 		OutputV0:          a.Env.Getenv("LS_OUTPUT_VERSION") == "v0",
 		Verbose:           v.Bool("verbose"),
 		DryRun:            v.Bool("dry-run"),
@@ -81,6 +84,9 @@ func (a *App) globals(v *args.Values) Globals {
 	}
 	if s := v.Str("output-version"); s != "" {
 		g.OutputV0 = s == "v0"
+	}
+	if a.report != nil {
+		g.OutputV0 = false
 	}
 	if v.Given("timeout") {
 		g.Timeout = time.Duration(v.Int("timeout")) * time.Second

@@ -149,10 +149,10 @@ func writeCommands(b *strings.Builder, list []*Command, depth int, tree bool) {
 	}
 }
 
-// Help prints the help of the command at path.
-func (c *Call) Help(path []string) error {
+// Help prints the help of the command at path. Without a path, all selects the complete list over the overview.
+func (c *Call) Help(path []string, all bool) error {
 	if len(path) == 0 {
-		fmt.Fprint(c.Env.Out, c.App.help())
+		fmt.Fprint(c.Env.Out, c.App.help(all))
 		return nil
 	}
 	cmd, full, rest, err := c.App.resolve(path)
@@ -172,5 +172,8 @@ func (c *Call) Help(path []string) error {
 		cmd.Args(s)
 	}
 	fmt.Fprint(c.Env.Out, s.Help(c.Env.Width))
+	if !c.IsLinstor() {
+		fmt.Fprint(c.Env.Out, examplesHelp(c.App.Prog, cmd))
+	}
 	return nil
 }

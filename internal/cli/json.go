@@ -4,11 +4,21 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"unicode/utf16"
 )
 
 // PrintJSON prints v as indented, ASCII-only JSON. It preserves the key order of json.RawMessage values.
+// With --json, v becomes the result in the report.
 func (c *Call) PrintJSON(v any) error {
+	if r := c.App.report; r != nil {
+		r.Result = v
+		return nil
+	}
+	return printJSON(c.Env.Out, v)
+}
+
+func printJSON(w io.Writer, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Errorf("cannot encode the output: %w", err)
@@ -21,12 +31,15 @@ func (c *Call) PrintJSON(v any) error {
 	if err := json.Indent(&b, text, "", "  "); err != nil {
 		return fmt.Errorf("cannot indent the output: %w", err)
 	}
-	c.Printf("%s\n", b.String())
+	fmt.Fprintf(w, "%s\n", b.String())
 	return nil
 }
 
 // PrintJSONLine prints v as single-line JSON with a space after each colon and comma.
 func (c *Call) PrintJSONLine(v any) error {
+	if c.App.report != nil {
+		return c.PrintJSON(v)
+	}
 	text, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Errorf("cannot encode the output: %w", err)

@@ -36,7 +36,7 @@ func Fetch[T any](c *Call, shape JSONShape, get func(api *client.Client, opts ..
 	if c.Globals.OutputV0 && legacy != nil {
 		return c.PrintJSON([]any{legacy(v)})
 	}
-	if shape == Bare {
+	if shape == Bare || c.App.report != nil {
 		return c.PrintJSON(json.RawMessage(raw))
 	}
 	return c.PrintJSON([]json.RawMessage{raw})

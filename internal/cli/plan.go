@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -13,7 +14,10 @@ import (
 // showPlan prints the result of a dry run.
 func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
 	if c.Globals.MachineReadable {
-		return c.PrintJSON(json.RawMessage(raw))
+		if err := c.PrintJSON(json.RawMessage(raw)); err != nil || c.IsLinstor() {
+			return err
+		}
+		return c.ShowProblems(p.Messages)
 	}
 	show := c.showFullPlan
 	if c.PlacementOnly {
@@ -33,7 +37,7 @@ func (c *Call) showPlacementAndProblems(p *v1.Plan) error {
 		return err
 	}
 	for _, rc := range p.Messages {
-		if rc.RetCode.IsError() || rc.RetCode.IsWarning() {
+		if isProblem(rc) {
 			c.ShowReply(rc)
 		}
 	}
@@ -42,10 +46,17 @@ func (c *Call) showPlacementAndProblems(p *v1.Plan) error {
 
 func (c *Call) showFullPlan(p *v1.Plan) error {
 	c.Printf("%s\n", c.Paint("DRY RUN: nothing was changed", table.Yellow))
-	for _, rc := range p.Messages {
-		c.ShowReply(rc)
+	if !c.IsLinstor() {
+		c.Printf("%s", planSummary(p))
 	}
-	if len(p.Changes) == 0 && len(p.Nodes) == 0 && len(p.Placement) == 0 {
+	for _, rc := range p.Messages {
+		// The list of changes has the objects, without wording them as done.
+		if c.IsLinstor() || isProblem(rc) || !hasOnlyUUID(rc) {
+			c.ShowReply(rc)
+		}
+	}
+	isEmpty := len(p.Changes) == 0 && len(p.Nodes) == 0 && len(p.Placement) == 0
+	if isEmpty && (c.IsLinstor() || !v1.HasError(p.Messages)) {
 		c.Printf("Nothing would be changed.\n")
 	}
 	c.showPlanChanges(p.Changes)
@@ -57,6 +68,36 @@ func (c *Call) showFullPlan(p *v1.Plan) error {
 		c.Printf("\n")
 	}
 	return c.showPlacement(p.Placement)
+}
+
+// planSummary returns the lines that say whether a change would succeed, how large it is, and what it would destroy.
+func planSummary(p *v1.Plan) string {
+	if v1.HasError(p.Messages) {
+		return "The command would fail.\n"
+	}
+	counts := map[v1.PlanAction]int{}
+	for _, ch := range p.Changes {
+		counts[ch.Action]++
+	}
+	var nodes, destroying []string
+	for _, n := range p.Nodes {
+		nodes = append(nodes, n.Node)
+		if slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool { return s.Destructive }) {
+			destroying = append(destroying, n.Node)
+		}
+	}
+	text := ""
+	if len(p.Changes) > 0 {
+		text = fmt.Sprintf("Objects: %d to create, %d to change, %d to delete.\n",
+			counts[v1.PlanActionCreate], counts[v1.PlanActionModify], counts[v1.PlanActionDestroy])
+	}
+	if len(nodes) > 0 {
+		text += "Nodes: " + strings.Join(nodes, ", ") + ".\n"
+	}
+	if len(destroying) > 0 {
+		text += "Steps that destroy data: on " + strings.Join(destroying, ", ") + ".\n"
+	}
+	return text
 }
 
 func (c *Call) showPlanChanges(changes []v1.PlanChange) {

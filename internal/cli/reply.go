@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -73,27 +75,93 @@ func (c *Call) showAPIError(e *client.APIError) int {
 // showReplies prints messages. It returns an Exit if they include an error or, with --warn-as-error, a
 // warning.
 func (c *Call) showReplies(rcs []v1.ApiCallRc, raw []json.RawMessage) error {
-	if c.Globals.MachineReadable {
-		if len(raw) == 0 {
-			raw = []json.RawMessage{}
+	if !c.Globals.MachineReadable || c.App.report != nil {
+		for _, rc := range rcs {
+			c.ShowReply(rc)
 		}
-		return c.PrintJSON(raw)
+		return c.exitFor(rcs)
 	}
-	code := ExitOK
+	// The linstor client exits with 0 whenever it prints JSON.
+	if err := c.PrintJSON(append([]json.RawMessage{}, raw...)); err != nil || c.IsLinstor() {
+		return err
+	}
+	return c.exitFor(rcs)
+}
+
+// ShowProblems prints only the warnings and errors among messages, for a command that describes its success itself.
+// It returns an Exit if they include an error or, with --warn-as-error, a warning.
+func (c *Call) ShowProblems(rcs []v1.ApiCallRc) error {
 	for _, rc := range rcs {
-		c.ShowReply(rc)
-		if rc.RetCode.IsError() || (rc.RetCode.IsWarning() && c.Globals.WarnAsError) {
-			code = ExitAPI
+		if isProblem(rc) {
+			c.ShowReply(rc)
 		}
 	}
-	if code != ExitOK {
-		return &Exit{Code: code}
+	return c.exitFor(rcs)
+}
+
+func isProblem(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() || rc.RetCode.IsWarning() }
+
+func (c *Call) exitFor(rcs []v1.ApiCallRc) error {
+	if v1.HasError(rcs) || (c.Globals.WarnAsError && slices.ContainsFunc(rcs, isProblem)) {
+		return &Exit{Code: ExitAPI}
 	}
 	return nil
 }
 
 // ShowReply prints one message.
 func (c *Call) ShowReply(rc v1.ApiCallRc) {
+	switch {
+	case c.IsLinstor():
+		c.showLinstorReply(rc)
+	case isProblem(rc):
+		c.writeReply(c.Env.Err, rc)
+	case c.App.report == nil:
+		c.writeReply(c.Env.Out, rc)
+	}
+	if c.App.report != nil {
+		c.App.report.add(rc)
+	}
+}
+
+func severityOf(rc v1.ApiCallRc) string {
+	switch {
+	case rc.RetCode.IsError():
+		return "error"
+	case rc.RetCode.IsWarning():
+		return "warning"
+	case rc.RetCode.IsInfo():
+		return "info"
+	}
+	return "success"
+}
+
+// writeReply writes a message with one line for each of its parts. It omits details that only give a UUID.
+func (c *Call) writeReply(w io.Writer, rc v1.ApiCallRc) {
+	prefix := map[string]string{
+		"error":   c.Paint("Error:", table.Red) + " ",
+		"warning": c.Paint("Warning:", table.Yellow) + " ",
+	}[severityOf(rc)]
+	fmt.Fprintf(w, "%s%s\n", prefix, rc.Message)
+	if hasOnlyUUID(rc) {
+		rc.Details = ""
+	}
+	for _, part := range [][2]string{{"Cause: ", rc.Cause}, {"Correction: ", rc.Correction}, {"", rc.Details}} {
+		if part[1] != "" {
+			fmt.Fprintf(w, "  %s%s\n", part[0], strings.ReplaceAll(strings.TrimSpace(part[1]), "\n", "\n  "))
+		}
+	}
+	if len(rc.ErrorReportIDs) > 0 {
+		fmt.Fprintf(w, "  Report: %s error-reports show %s\n", c.Prog(), strings.Join(rc.ErrorReportIDs, " "))
+	}
+}
+
+// hasOnlyUUID reports whether a message confirms the change of an object, with its UUID as the only detail.
+func hasOnlyUUID(rc v1.ApiCallRc) bool {
+	uuid := rc.ObjRefs["UUID"]
+	return uuid != "" && strings.HasSuffix(rc.Details, ": "+uuid)
+}
+
+func (c *Call) showLinstorReply(rc v1.ApiCallRc) {
 	tag, color := "SUCCESS", table.Lime
 	switch {
 	case rc.RetCode.IsError():

@@ -83,6 +83,7 @@ nav:
       - operations/troubleshooting.md
       - operations/runbooks.md
   - How-to guides:
+      - howto/volumes.md
       - howto/replicated-volumes.md
       - howto/zones.md
       - howto/split-brain.md
@@ -92,6 +93,7 @@ nav:
       - howto/snapshot-hooks.md
       - howto/s3.md
       - howto/encryption.md
+      - operations/scripting.md
       - howto/cluster-as-a-file.md
       - howto/external-files.md
       - howto/services.md

@@ -55,3 +55,23 @@ func TestHelpShowsExamples(t *testing.T) {
 		t.Errorf("exit code %d, help:\n%s\nwant the suffix %q", code, out.String(), want)
 	}
 }
+
+func TestOverviewFitsOneScreenAndNamesRealCommands(t *testing.T) {
+	var out strings.Builder
+	app := &cli.App{Prog: "holdfast", Commands: Commands(),
+		Env: cli.Env{Out: &out, Err: &out, Getenv: func(string) string { return "" }}}
+	app.Run(t.Context(), []string{"--disable-config", "--help"})
+	if n := strings.Count(out.String(), "\n"); n > 23 {
+		t.Errorf("the help has %d lines, which leaves no room for the prompt", n)
+	}
+	const commandColumn = 13
+	for line := range strings.Lines(out.String()) {
+		if len(line) > 81 {
+			t.Errorf("%q is wider than 80 columns", line)
+		}
+		isEntry := len(line) > commandColumn && line[commandColumn-2:commandColumn] == "  "
+		if isEntry && leafOf(Commands(), line[commandColumn:]) == nil {
+			t.Errorf("%q does not name a command", line)
+		}
+	}
+}

@@ -3,23 +3,30 @@
 package builtin
 
 import (
+	"cmp"
 	"context"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Commands returns the help, list-commands, interactive and exit commands.
+// Commands returns the help, list-commands, interactive, version and exit commands.
 func Commands() []*cli.Command {
 	return []*cli.Command{
 		{
-			Name: "interactive", Short: "Reads commands line by line.",
+			Name: "interactive", Short: "Reads commands line by line.", Streams: true,
 			Run: func(ctx context.Context, c *cli.Call) error { return c.Interactive(ctx) },
 		},
 		{
 			Name: "help", Short: "Prints the help of a command.", AllowedInTransaction: true,
-			Args: func(s *args.Spec) { s.Pos("command", "the command").ZeroOrMore() },
-			Run:  func(_ context.Context, c *cli.Call) error { return c.Help(c.Args.List("command")) },
+			Args: func(s *args.Spec) {
+				s.Flag("--all", "list all commands and the global options")
+				s.Pos("command", "the command").ZeroOrMore()
+			},
+			Run: func(_ context.Context, c *cli.Call) error {
+				return c.Help(c.Args.List("command"), c.Args.Bool("all"))
+			},
 		},
 		{
 			Name:                 "list-commands",
@@ -33,6 +40,10 @@ func Commands() []*cli.Command {
 			},
 		},
 		{
+			Name: "version", Short: "Prints the versions of the client and the controller.", Native: true,
+			Run: showVersions,
+		},
+		{
 			Name:                 "exit",
 			Aliases:              []string{"quit"},
 			Short:                "Ends the interactive mode.",
@@ -41,4 +52,23 @@ func Commands() []*cli.Command {
 			Run:                  func(_ context.Context, c *cli.Call) error { c.Leave(); return nil },
 		},
 	}
+}
+
+// showVersions prints the client's version even if the controller cannot be reached.
+func showVersions(ctx context.Context, c *cli.Call) error {
+	versions := map[string]string{"client": c.ClientVersion()}
+	api, err := c.API()
+	if err == nil {
+		var controller v1.ControllerVersion
+		controller, err = api.Controller.Version(ctx)
+		versions["controller"] = controller.Version
+	}
+	if c.Globals.MachineReadable {
+		return cmp.Or(c.PrintJSON(versions), err)
+	}
+	c.Printf("Client:     %s\n", versions["client"])
+	if err == nil {
+		c.Printf("Controller: %s\n", versions["controller"])
+	}
+	return err
 }

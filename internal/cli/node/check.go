@@ -12,7 +12,7 @@ func check() *cli.Command {
 	return &cli.Command{
 		Name:  "check",
 		Short: "Checks whether this host is ready to be a storage node, and prints a fix for each problem.",
-		Local: true,
+		Local: true, Streams: true,
 		Args: func(s *args.Spec) {
 			s.Opt("--device", "also check that these disks are empty").OneOrMore()
 			s.Flag("--controller", "also check the controller's ports")

@@ -67,14 +67,13 @@ func show(c *cli.Call, nodes []v1.Node) error {
 		return err
 	}
 	if len(unauthenticated) > 0 {
-		c.Printf("%s The connection to %s does not use TLS: anyone who can reach the satellite's port controls the "+
-			"node's disks.\nUpgrade the satellite, or remove netcom.plain from its configuration.\n",
-			c.Paint("WARNING:", table.Yellow), strings.Join(unauthenticated, ", "))
+		c.Warnf("The connection to %s does not use TLS: anyone who can reach the satellite's port controls the "+
+			"node's disks.\nUpgrade the satellite, or remove netcom.plain from its configuration.",
+			strings.Join(unauthenticated, ", "))
 	}
 	if slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.APIUnauthenticated }) {
-		c.Printf("%s The controller does not require authentication: anyone who can reach its API can read, "+
-			"change and delete everything.\nRun '%s status' to see how to enable authentication.\n",
-			c.Paint("WARNING:", table.Yellow), c.Prog())
+		c.Warnf("The controller does not require authentication: anyone who can reach its API can read, "+
+			"change and delete everything.\nRun '%s status' to see how to enable authentication.", c.Prog())
 	}
 	if anyEviction {
 		c.Printf("The DrbdOptions/AutoEvict* properties of the controller or of a node control whether and when an "+

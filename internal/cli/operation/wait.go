@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
-	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
 const (
@@ -35,16 +34,27 @@ func wait() *cli.Command {
 	}
 }
 
-// DeclareWait declares the option --wait of a command that starts an operation and calls ShowStarted.
+// DeclareWait declares whether a command waits that starts an operation and calls ShowStarted. Waiting is the
+// default, except under LINSTOR's names.
 func DeclareWait(s *args.Spec) {
-	s.Flag("--wait", "show the progress until the operation has ended, and fail unless it succeeds")
+	const help = "show the progress until the operation has ended, and fail unless it succeeds"
+	if cli.IsLinstor(s.Prog) {
+		s.Flag("--wait", help)
+		return
+	}
+	s.Flag("--wait", help+" (default)").Exclusive("wait")
+	s.Flag("--no-wait", "return once the operation has started").Exclusive("wait")
 }
 
-// ShowStarted prints the reply to a request that starts an operation. With --wait, it then waits for the result.
+// ShowStarted prints the reply to a request that starts an operation, and waits for the result; see DeclareWait.
 func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
 	isNoop := reply != nil && len(reply.RCs) > 0 && reply.RCs[0].RetCode.Number() == v1.InfoNoop.Number()
 	if isNoop && err == nil && reply.Ref(v1.RefOperation) == "" {
 		return c.ShowChange(reply, nil)
+	}
+	waitsByDefault := !c.IsLinstor() && !c.Args.Bool("no-wait")
+	if waitsByDefault {
+		return ShowAndAwait(ctx, c, reply, err)
 	}
 	return showStarted(ctx, c, reply, err, c.Args.Bool("wait"))
 }
@@ -68,6 +78,8 @@ func showStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err erro
 	}
 	if !wait || !c.Globals.MachineReadable { // which prints only the result
 		err = c.ShowChange(reply, err)
+	} else if !c.IsLinstor() {
+		err = c.ShowProblems(reply.RCs)
 	}
 	switch {
 	case wait && id == "":
@@ -115,31 +127,49 @@ func Await(ctx context.Context, c *cli.Call, id string) error {
 	}
 	if c.Globals.MachineReadable {
 		err = c.PrintJSON(op)
+		if !c.IsLinstor() {
+			showMessages(c, op)
+		}
 	} else {
 		showMessages(c, op)
 		c.Printf("The %s of %s %s after %s.\n", op.Kind, op.Subject,
 			strings.Replace(string(op.State), "canceled", "was canceled", 1), duration(c, op))
 	}
+	return cmp.Or(exitFor(c, op), err)
+}
+
+// AwaitQuietly is like Await, for a command that describes the success itself.
+func AwaitQuietly(ctx context.Context, c *cli.Call, api *client.Client, id string) error {
+	op, err := api.Operations.Get(ctx, id)
+	if err != nil {
+		return err
+	}
+	if op, err = follow(ctx, c, api, op); err != nil {
+		return err
+	}
+	showMessages(c, op)
+	if op.State == v1.OperationCanceled {
+		return cli.Exitf(cli.ExitAPI, "Error: The %s of %s was canceled.", op.Kind, op.Subject)
+	}
+	return exitFor(c, op)
+}
+
+func exitFor(c *cli.Call, op v1.Operation) error {
 	warned := len(op.Warnings) > 0 && c.Globals.WarnAsError
 	if op.State != v1.OperationSucceeded || warned {
 		return &cli.Exit{Code: cli.ExitAPI}
 	}
-	return err
+	return nil
 }
 
 // follow polls an operation until it has ended.
 func follow(ctx context.Context, c *cli.Call, api *client.Client, op v1.Operation) (v1.Operation, error) {
-	draw := func(string) {}
-	if c.Env.OutTTY && !c.Globals.MachineReadable {
-		// The last column stays empty, so that the cursor does not move to the next line.
-		draw = func(line string) { c.Printf("%s%.*s", table.ClearLine, c.Env.Width-1, line) }
-		defer draw("")
-	}
+	defer c.ShowProgress("")
 	continues := fmt.Sprintf("The operation continues. Follow it with '%[1]s operation wait %[2]s', "+
 		"or stop it with '%[1]s operation cancel %[2]s'.", c.Prog(), shortID(op.ID))
 	start, lastResponse := c.Env.Now(), c.Env.Now()
 	for op.State == v1.OperationRunning {
-		draw(statusLine(op))
+		c.ShowProgress(statusLine(op))
 		if limit := c.Args.Int("wait-timeout"); limit > 0 && c.Env.Now().Sub(start).Seconds() >= float64(limit) {
 			return op, cli.Exitf(cli.ExitTimeout, "Error: Timed out; the last phase was: %s. %s", op.Phase, continues)
 		}

@@ -18,7 +18,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name: "snapshot", Aliases: []string{"s"}, Short: "Manages snapshots.",
 		Sub: []*cli.Command{
-			create(), createMultiple(), remove(), rollback(), list(), listProperties(), setProperty(),
+			create(), createMultiple(), remove(), restore(), rollback(), list(), listProperties(), setProperty(),
 			{
 				Name:    "volume-definition",
 				Aliases: []string{"vd"},

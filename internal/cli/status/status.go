@@ -17,25 +17,83 @@ import (
 
 // Command returns the status command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "status", Short: "Prints the health of the cluster and its alerts.", Run: run}
+	return &cli.Command{
+		Name: "status", Short: "Prints the health of the cluster and its alerts.",
+		Args: func(s *args.Spec) {
+			s.Flag("--all", "print every alert, even if several have the same cause").Exclusive("form")
+			s.Flag("--check", "print one line, and exit with 0 (OK), 1 (WARNING), 2 (CRITICAL) or 3 (UNKNOWN)").
+				Exclusive("form")
+		},
+		Run: func(ctx context.Context, c *cli.Call) error {
+			if c.Args.Bool("check") {
+				return check(ctx, c)
+			}
+			return cli.Fetch(c, cli.Bare, fetch(ctx), nil, func(s v1.ClusterStatus) error { return show(ctx, c, s) })
+		},
+	}
 }
 
-func run(ctx context.Context, c *cli.Call) error {
-	return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.ClusterStatus, error) {
-		return api.Status(ctx, o...)
-	}, nil, func(s v1.ClusterStatus) error {
+func fetch(ctx context.Context) func(*client.Client, ...client.Option) (v1.ClusterStatus, error) {
+	return func(api *client.Client, o ...client.Option) (v1.ClusterStatus, error) { return api.Status(ctx, o...) }
+}
+
+// check follows the conventions of the Monitoring Plugins: the first line is the result, and a failure to get the
+// status is UNKNOWN.
+func check(ctx context.Context, c *cli.Call) error {
+	codes := []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
+	s, _, err := cli.Read(c, fetch(ctx))
+	switch {
+	case c.Globals.Curl:
+		return err
+	case err != nil && c.Globals.MachineReadable:
+		return cli.Exitf(slices.Index(codes, "UNKNOWN"), "Error: %s", err)
+	case err != nil:
+		c.Printf("Health: UNKNOWN · %s\n", strings.Join(strings.Fields(err.Error()), " "))
+		return &cli.Exit{Code: slices.Index(codes, "UNKNOWN")}
+	case c.Globals.MachineReadable:
+		err = c.PrintJSON(s)
+	default:
 		c.Printf("%s\n", summary(s))
-		if line := tolerance(s.Tolerance); line != "" {
-			c.Printf("Tolerates: %s\n", line)
+	}
+	if code := slices.Index(codes, health(s)); code != cli.ExitOK {
+		return &cli.Exit{Code: code}
+	}
+	return err
+}
+
+func show(ctx context.Context, c *cli.Call, s v1.ClusterStatus) error {
+	c.Printf("%s\n", summary(s))
+	if line := tolerance(s.Tolerance); line != "" {
+		c.Printf("Tolerates: %s\n", line)
+	}
+	if len(s.Controllers) > 0 {
+		c.Printf("Controllers: %s\n", controllers(s.Controllers))
+	}
+	groups := slices.Collect(slices.Chunk(s.Alerts, 1))
+	if len(groups) > maxUngrouped && !c.Args.Bool("all") && !c.IsLinstor() {
+		groups = groupByCause(s.Alerts, nodeNames(ctx, c))
+	}
+	for _, group := range groups {
+		showAlert(c, group[0])
+		if len(group) > 1 {
+			c.Printf("%s\n", args.Wrap(describeOthers(group[1:]), max(40, c.Env.Width), "  "))
 		}
-		if len(s.Controllers) > 0 {
-			c.Printf("Controllers: %s\n", controllers(s.Controllers))
-		}
-		for _, alert := range s.Alerts {
-			showAlert(c, alert)
-		}
-		return nil
+	}
+	return nil
+}
+
+// maxUngrouped is the number of alerts that fit on a screen.
+const maxUngrouped = 3
+
+// nodeNames returns nil if the names are not available, which only means that fewer alerts are grouped.
+func nodeNames(ctx context.Context, c *cli.Call) (names []string) {
+	nodes, _, _ := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
+		return api.Nodes.List(ctx, o...)
 	})
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return names
 }
 
 // summary returns the one-line overview of the cluster.

@@ -36,3 +36,23 @@ func TestSummary(t *testing.T) {
 		}
 	}
 }
+
+func TestAlertsAreGroupedOnlyByTheSameCause(t *testing.T) {
+	offline := func(node, consequence, cause string) v1.Alert {
+		return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: node,
+			Message: "Node " + node + " is offline" + consequence + ".", Cause: cause}
+	}
+	groups := groupByCause([]v1.Alert{
+		offline("alpha", "", "dial tcp 10.0.0.1:3366: connection refused"),
+		offline("bravo", "", "dial tcp 10.0.0.2:3366: no route to host"),
+		offline("n10", "; 7 volumes are missing a usable replica", "dial tcp 10.0.0.10:3366: connection refused"),
+		offline("n9", "", "dial tcp 10.0.0.9:3366: connection refused"),
+	}, []string{"alpha", "bravo", "n9", "n10"})
+	if len(groups) != 2 || len(groups[1]) != 1 || groups[1][0].Node != "bravo" {
+		t.Fatalf("groups = %+v, want bravo apart from the others", groups)
+	}
+	want := "2 more with the same cause, on n9, n10; --all prints them."
+	if got := describeOthers(groups[0][1:]); got != want {
+		t.Errorf("describeOthers = %q, want %q", got, want)
+	}
+}

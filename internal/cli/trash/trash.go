@@ -65,10 +65,13 @@ func restore() *cli.Command {
 func purge() *cli.Command {
 	return &cli.Command{
 		Name: "purge", Short: "Destroys the data of a deleted resource. This cannot be undone.",
-		Args: func(s *args.Spec) { s.Pos("entry", entryHelp) },
+		Args: func(s *args.Spec) { cli.DeclareYes(s); s.Pos("entry", entryHelp) },
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
+				return err
+			}
+			if err := c.Confirm(ctx, "This destroys the data of '"+c.Args.Str("entry")+"' for good."); err != nil {
 				return err
 			}
 			return c.ShowChange(api.Trash.Purge(ctx, c.Args.Str("entry"), c.Opts()...))

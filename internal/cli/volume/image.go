@@ -20,7 +20,7 @@ const pipe = "-"
 // satellite binary on this host copies it.
 func imageCommand(verb, short, fileHelp, forceHelp string) *cli.Command {
 	return &cli.Command{
-		Name: verb, Short: short,
+		Name: verb, Short: short, Streams: true,
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--force", forceHelp)
 			if verb == "import" {

@@ -29,7 +29,7 @@ func watchCommand(
 	name, alias, short string, declare func(*args.Spec), list func(context.Context, *cli.Call) error,
 ) *cli.Command {
 	return &cli.Command{
-		Name: name, Aliases: []string{alias}, Short: short,
+		Name: name, Aliases: []string{alias}, Short: short, Streams: true,
 		Args: func(s *args.Spec) {
 			declare(s)
 			s.Opt("--interval", "polling interval in seconds").Range(1, 3600).WithDefault("1")
@@ -40,14 +40,14 @@ func watchCommand(
 }
 
 func run(ctx context.Context, c *cli.Call, list func(context.Context, *cli.Call) error) error {
-	out := c.Env.Out
-	defer func() { c.Env.Out = out }()
+	out, errOut := c.Env.Out, c.Env.Err
 	var last []byte
 	for n := int64(1); ; n++ {
 		var current bytes.Buffer
-		c.Env.Out = &current
+		// Warnings are part of the picture; otherwise each poll would repeat them.
+		c.Env.Out, c.Env.Err = &current, &current
 		err := list(ctx, c)
-		c.Env.Out = out
+		c.Env.Out, c.Env.Err = out, errOut
 		if ctx.Err() != nil {
 			// An interrupt is the normal way to end the command.
 			return nil
