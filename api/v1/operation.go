@@ -50,3 +50,6 @@ type Operation struct {
 // RefCopyTarget is the key in ObjRefs of the message that a clone or a restore is copying data in the
 // background. Its value is the name of the new resource.
 const RefCopyTarget = "CopyTarget"
+
+// RefInProgress is the key in ApiCallRc.ObjRefs that marks a warning about a change that the nodes are still making.
+const RefInProgress = "InProgress"

@@ -40,6 +40,8 @@ type VolumeSummary struct {
 	ResourceGroup string `json:"resource_group"`
 	// SizeKiB is the total size of the volume definitions.
 	SizeKiB int64 `json:"size_kib"`
+	// Resizing is set while DRBD is growing the devices to that size.
+	Resizing bool `json:"resizing,omitempty"`
 	// UsedKiB is the space that the largest replica occupies in its storage pools. It is absent if it is unknown.
 	UsedKiB *int64       `json:"used_kib,omitempty"`
 	Health  VolumeHealth `json:"health"`

@@ -23,8 +23,13 @@ type Change struct {
 	SubjectInReply bool
 	// Doing and Done name the change, such as "Creating" and "Created".
 	Doing, Done string
+	// Resizes is set if the change is done only when the devices have the volume's size.
+	Resizes bool
 	// Send makes the request with the given options.
 	Send func(opts ...client.Option) (*client.Reply, error)
+
+	// lateNodes had not made the change when the controller responded.
+	lateNodes []string
 }
 
 // DeclareNoWait declares the option of a command that applies a Change.
@@ -39,6 +44,9 @@ func (ch Change) Apply(ctx context.Context, c *cli.Call, api *client.Client) err
 	v, err := api.Volumes.Get(ctx, ch.Subject)
 	if err != nil {
 		return err
+	}
+	if ch.Resizes && (v.Resizing || ch.waitsForDisk(v)) {
+		return incomplete(c, "resize", v.Name)
 	}
 	if c.Globals.MachineReadable {
 		return c.PrintJSON(v)
@@ -63,6 +71,14 @@ func (ch *Change) send(ctx context.Context, c *cli.Call, api *client.Client) (is
 	if !wait {
 		return false, ch.showAccepted(c, reply, id)
 	}
+	for _, rc := range reply.RCs {
+		if isInProgress(rc) || (rc.RetCode.IsWarning() && rc.RetCode.Number() == v1.WarnNotConnected.Number()) {
+			ch.lateNodes = append(ch.lateNodes, rc.ObjRefs["Node"])
+		}
+	}
+	if id != "" {
+		reply.RCs = slices.DeleteFunc(reply.RCs, isInProgress) // the wait continues below
+	}
 	// A change that only has warnings continues, even if they make the command fail.
 	warned := c.ShowProblems(reply.RCs)
 	if id != "" && !v1.HasError(reply.RCs) {
@@ -73,11 +89,25 @@ func (ch *Change) send(ctx context.Context, c *cli.Call, api *client.Client) (is
 	return warned == nil, warned
 }
 
+func (ch Change) waitsForDisk(v v1.VolumeSummary) bool {
+	return slices.ContainsFunc(diskNodes(v), func(node string) bool { return slices.Contains(ch.lateNodes, node) })
+}
+
+func isInProgress(rc v1.ApiCallRc) bool {
+	return rc.RetCode.IsWarning() && rc.ObjRefs[v1.RefInProgress] != ""
+}
+
+// incomplete returns the error for a change that the controller has accepted, but that still waits for a node.
+func incomplete(c *cli.Call, change, name string) error {
+	return cli.Exitf(cli.ExitTimeout, "Error: The %[2]s of '%[3]s' is not complete. It continues in the background; "+
+		"'%[1]s explain resource %[3]s' shows what it waits for.", c.Prog(), change, name)
+}
+
 func (ch Change) showAccepted(c *cli.Call, reply *client.Reply, operationID string) error {
 	if c.Globals.MachineReadable {
 		return c.ShowChange(reply, nil)
 	}
-	if err := c.ShowProblems(reply.RCs); err != nil {
+	if err := c.ShowProblems(slices.DeleteFunc(reply.RCs, isInProgress)); err != nil {
 		return err
 	}
 	follow := "volume show " + ch.Subject
@@ -90,7 +120,7 @@ func (ch Change) showAccepted(c *cli.Call, reply *client.Reply, operationID stri
 
 // describe returns the size, the location and the device of a volume, and its health unless that is as expected.
 func describe(v v1.VolumeSummary) string {
-	parts := []string{cli.FormatSize(v.SizeKiB)}
+	parts := []string{size(v)}
 	if nodes := diskNodes(v); len(nodes) > 0 {
 		parts[0] += " on " + strings.Join(nodes, ", ")
 	}

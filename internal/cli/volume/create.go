@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -113,6 +114,9 @@ func clone() *cli.Command {
 					reply := &client.Reply{}
 					for _, rc := range started.Messages {
 						reply.RCs = append(reply.RCs, *rc)
+					}
+					if err == nil {
+						reply.Raw, err = json.Marshal(reply.RCs)
 					}
 					return reply, err
 				}}.Apply(ctx, c, api)

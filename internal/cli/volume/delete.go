@@ -76,10 +76,8 @@ func showDeleted(ctx context.Context, c *cli.Call, api *client.Client, v v1.Volu
 	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
-	text := "Deleted " + v.Name + "."
 	if current.UUID == v.UUID {
-		text = fmt.Sprintf("The deletion of %[2]s is not complete; see '%[1]s explain resource %[2]s'.",
-			c.Prog(), v.Name)
+		return incomplete(c, "deletion", v.Name)
 	}
 	var entry *v1.TrashEntry
 	if i := slices.IndexFunc(entries, func(e v1.TrashEntry) bool { return e.ResourceUUID == v.UUID }); i >= 0 {
@@ -87,12 +85,12 @@ func showDeleted(ctx context.Context, c *cli.Call, api *client.Client, v v1.Volu
 	}
 	switch {
 	case c.Globals.MachineReadable:
-		return c.PrintJSON(map[string]any{"name": v.Name, "complete": current.UUID != v.UUID, "trash_entry": entry})
+		return c.PrintJSON(map[string]any{"name": v.Name, "trash_entry": entry})
 	case entry == nil:
-		c.Printf("%s The trash does not keep its data.\n", text)
+		c.Printf("Deleted %s. The trash does not keep its data.\n", v.Name)
 	default:
-		c.Printf("%s\n'%s volume undelete %s' restores it until %s, unless the space is needed earlier.\n",
-			text, c.Prog(), v.Name, cli.FormatDate(entry.Expires))
+		c.Printf("Deleted %[2]s.\n'%[1]s volume undelete %[2]s' restores it until %[3]s, unless its space is needed.\n",
+			c.Prog(), v.Name, cli.FormatDate(entry.Expires))
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func runResize(ctx context.Context, c *cli.Call, api *client.Client) error {
 		return refuse("'%s' cannot shrink from %s: the end of the volume may contain data.",
 			"Specify a larger size, or copy the data to a smaller volume.", name, cli.FormatSize(parts[0].SizeKiB))
 	}
-	return Change{Subject: name, Doing: "Resizing", Done: "Resized",
+	return Change{Subject: name, Doing: "Resizing", Done: "Resized", Resizes: true,
 		Send: func(o ...client.Option) (*client.Reply, error) {
 			in := v1.VolumeDefinitionModify{SizeKiB: &sizeKiB}
 			return api.VolumeDefinitions.Modify(ctx, name, *parts[0].VolumeNumber, in, o...)

@@ -43,7 +43,7 @@ func listVolumes(ctx context.Context, c *cli.Call, api *client.Client) error {
 	}
 	t := c.Table().Columns("Volume").RightColumns("Size", "Used", "Replicas").Columns("Health", "InUse", "LastBackup")
 	for _, v := range all {
-		t.Row(table.Text(v.Name), table.Text(cli.FormatSize(v.SizeKiB)), table.Text(used(v)),
+		t.Row(table.Text(v.Name), table.Text(size(v)), table.Text(used(v)),
 			table.Text(replicaCount(v)), healthCell(v), table.Text(usage(v)), backupCell(v))
 	}
 	return t.Render(c.Env.Out)
@@ -68,7 +68,7 @@ func showVolume(c *cli.Call, v v1.VolumeSummary) error {
 		health += fmt.Sprintf(" (see '%s explain resource %s')", c.Prog(), v.Name)
 	}
 	for _, row := range [][2]string{
-		{"Volume", v.Name}, {"Group", v.ResourceGroup}, {"Size", cli.FormatSize(v.SizeKiB)}, {"Used", used(v)},
+		{"Volume", v.Name}, {"Group", v.ResourceGroup}, {"Size", size(v)}, {"Used", used(v)},
 		{"Health", health}, {"Replicas", replicaCount(v)}, {"In use", usage(v)},
 		{"Encrypted", yesNo[v.Encrypted]}, {"Protected", yesNo[v.Protected]},
 		{"Snapshots", strconv.Itoa(v.Snapshots)},
@@ -87,6 +87,13 @@ func sortedReplicas(v v1.VolumeSummary) []v1.ReplicaSummary {
 	return slices.SortedFunc(slices.Values(v.Replicas), func(a, b v1.ReplicaSummary) int {
 		return table.CompareNatural(a.Node, b.Node)
 	})
+}
+
+func size(v v1.VolumeSummary) string {
+	if v.Resizing {
+		return "growing to " + cli.FormatSize(v.SizeKiB)
+	}
+	return cli.FormatSize(v.SizeKiB)
 }
 
 func used(v v1.VolumeSummary) string {

@@ -34,7 +34,8 @@ func (s *Service) awaitOperation(
 		return nil, err
 	case report.TimedOut || (op.Running() && v1.HasError(rcs)):
 		rcs = append(rcs, v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change is still in progress.",
-			Correction: "It continues in the background; follow it with 'operation wait " + id + "'."})
+			Correction: "It continues in the background; follow it with 'operation wait " + id + "'.",
+			ObjRefs:    inProgress(map[string]string{})})
 	}
 	return rcs, nil
 }

@@ -54,7 +54,7 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 		Message:    "The change to " + name + " is still in progress.",
 		Cause:      cause,
 		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.",
-		ObjRefs:    objRefsOf(r),
+		ObjRefs:    inProgress(objRefsOf(r)),
 	}
 	deletionBlocked := res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
 	if !timedOut && !deletionBlocked {
@@ -88,8 +88,13 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 		Message: "The change to the snapshots of resource '" + r.definition + "' on node '" + r.node +
 			"' is still in progress.",
 		Correction: "It continues in the background; see 'explain resource " + r.definition + "'.",
-		ObjRefs:    objRefsOf(r),
+		ObjRefs:    inProgress(objRefsOf(r)),
 	}
+}
+
+func inProgress(refs map[string]string) map[string]string {
+	refs[v1.RefInProgress] = "true"
+	return refs
 }
 
 // offlineOutcome returns the message for a change to a replica, or to the snapshots on a node, whose

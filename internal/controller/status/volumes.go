@@ -43,6 +43,7 @@ func summarize(w *model.World, d *model.Definition) v1.VolumeSummary {
 	}
 	for _, v := range d.Volumes {
 		out.SizeKiB += v.SizeKiB
+		out.Resizing = out.Resizing || v.Resize != nil
 	}
 	for r := range w.Resources.Under(d.Name) {
 		summary, usedKiB := summarizeReplica(w, r, h)
