@@ -1,5 +1,10 @@
 package v1
 
+import (
+	"slices"
+	"strings"
+)
+
 // GatewayTarget is a resource that is exported over iSCSI, NFS or NVMe/TCP, in the format of version 2 of the
 // LINSTOR Gateway API. The protocol determines which fields are used.
 type GatewayTarget struct {
@@ -24,6 +29,13 @@ type GatewayTarget struct {
 	// ResourceTimeout is how long to wait for the target, in nanoseconds.
 	ResourceTimeout int64          `json:"resource_timeout,omitempty"`
 	Status          *GatewayStatus `json:"status,omitempty"`
+}
+
+// IsOpen reports whether the target admits every host of an IP version without credentials.
+func (t GatewayTarget) IsOpen() bool {
+	isUnlisted := len(t.AllowedInitiators)+len(t.AllowedIPs) == 0
+	listsAll := slices.ContainsFunc(t.AllowedIPs, func(network string) bool { return strings.HasSuffix(network, "/0") })
+	return t.Username == "" && (isUnlisted || listsAll)
 }
 
 // GatewayVolume is a logical unit, namespace or export of a target.

@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -51,6 +53,22 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 	return t, err
 }
 
+// warnIfOpen warns about a target without access control, which is the default of linstor-gateway.
+func (p protocol) warnIfOpen(c *cli.Call, t v1.GatewayTarget) {
+	if !t.IsOpen() {
+		return
+	}
+	fix := "NVMe/TCP targets have no access control; use a separate network or a firewall."
+	switch modify := "Restrict it with 'holdfast gateway " + p.name + " modify " + idOf(t); p.kind {
+	case client.GatewayISCSI:
+		fix = modify + " --allowed-initiators IQN --username USER --password'."
+	case client.GatewayNFS:
+		fix = modify + " --allowed-ips NETWORK'."
+	}
+	fmt.Fprintf(c.Env.Err, "Warning: every host that can reach target '%s' can read and overwrite its data.\n%s\n",
+		idOf(t), fix)
+}
+
 func (p protocol) modify() *cli.Command {
 	return &cli.Command{
 		Name:  "modify",
@@ -70,6 +88,11 @@ func (p protocol) modify() *cli.Command {
 				return err
 			}
 			r, err := api.Gateway.Modify(ctx, p.kind, idOf(t), t, c.Opts()...)
+			// Only the response has the settings that the request leaves unchanged.
+			var modified v1.GatewayTarget
+			if err == nil && json.Unmarshal(r.Raw, &modified) == nil && idOf(modified) != "" {
+				p.warnIfOpen(c, modified)
+			}
 			return p.showResult(c, r, err, idOf(t), "modified")
 		},
 	}

@@ -53,6 +53,9 @@ func (p protocol) runCreate(ctx context.Context, c *cli.Call) error {
 		return err
 	}
 	r, err := api.Gateway.Create(ctx, p.kind, t, c.Opts()...)
+	if err == nil {
+		p.warnIfOpen(c, t)
+	}
 	return p.showResult(c, r, err, id, "created")
 }
 
