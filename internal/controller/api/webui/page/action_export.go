@@ -17,7 +17,10 @@ func exportActions() []Action {
 		"Clients are disconnected, and all data of the export is destroyed. This cannot be undone.", "DELETE", "")
 	remove.Confirm = func(_ Facts, v url.Values) string { return v.Get("export") }
 	return []Action{
-		addExportAction(), exportAction("start-export", "Start export", "Start ",
+		addExportAction("add-export", model.TargetNFS, ""),
+		addExportAction("add-iscsi-export", model.TargetISCSI, "An IQN, such as iqn.2026-01.com.example:vm"),
+		addExportAction("add-nvme-export", model.TargetNVMe, "An NQN, such as example:nvme:vm"),
+		editExportAction(), setCHAPAction(), exportAction("start-export", "Start export", "Start ",
 			"One of the nodes that have the data is selected to serve the export.", "POST", "start"), stop, remove,
 	}
 }
@@ -55,60 +58,54 @@ func exportAction(action, button, title, text, method, operation string) Action 
 		}}
 }
 
-func addExportAction() Action {
+// addExportAction returns the action that creates an export. Each protocol has its own, because their access controls
+// differ.
+func addExportAction(action string, kind model.TargetKind, nameHelp string) Action {
 	return Action{
-		Name:   "add-export",
-		Button: "Create export",
-		Back:   exportsLink,
-		Title:  func(url.Values) string { return "New export" },
-		Text: "An export makes a volume available to clients outside the cluster. " +
+		Name:     action,
+		Button:   "Create export",
+		Back:     exportsLink,
+		SkipPlan: kind == model.TargetISCSI,
+		Title:    func(url.Values) string { return "New " + protocolName(kind) + " export" },
+		Text: "An export makes a new volume available to clients outside the cluster. " +
 			"It fails over to another node if the serving node fails.",
-		Fields: func(f Facts, v url.Values) []Field {
-			kind := Field{
-				Name:  "kind",
-				Label: "Protocol",
-				Kind:  "select",
-				Options: []Option{{string(model.TargetNFS), "NFS (file system)"},
-					{string(model.TargetISCSI), "iSCSI (block device)"},
-					{string(model.TargetNVMe), "NVMe/TCP (block device)"}},
+		Warn: openExportWarning,
+		Fields: func(f Facts, _ url.Values) []Field {
+			out := append([]Field{{Name: "name", Label: "Name", Kind: "text", Help: nameHelp},
+				{Name: "address", Label: "Service address", Kind: "text",
+					Help: "An unused address in the clients' network, with prefix length, such as 10.0.0.99/24"},
+				{Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)},
+				accessFields(kind)...)
+			if kind == model.TargetISCSI {
+				out = append(out, chapFields("Optional, but any host can claim the name of an allowed initiator")...)
 			}
-			return []Field{kind, {
-				Name:  "name",
-				Label: "Name",
-				Kind:  "text",
-				Help:  "For iSCSI, an IQN such as iqn.2031-01.com.example:vm; for NVMe/TCP, an NQN",
-			},
-				{
-					Name:  "address",
-					Label: "Service address",
-					Kind:  "text",
-					Help:  "An unused address in the clients' network, with prefix length, such as 10.0.0.99/24",
-				},
-				{Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
+			return out
 		},
-		Call: func(v url.Values) (Call, []FieldError) {
-			invalid := checkRequired(v, "name", "address", "size", "group")
-			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
-			if err != nil && v.Get("size") != "" {
-				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
-			}
-			id, addr := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("address"))
-			t := v1.GatewayTarget{ResourceGroup: v.Get("group"), Volumes: []v1.GatewayVolume{{Number: 1, SizeKiB: kib}}}
-			switch model.TargetKind(v.Get("kind")) {
-			case model.TargetISCSI:
-				t.IQN, t.ServiceIPs = id, []string{addr}
-			case model.TargetNVMe:
-				t.NQN, t.ServiceIP = id, addr
-			default:
-				t.Name, t.ServiceIP, t.Volumes[0].ExportPath = id, addr, "/"
-			}
-			return Call{
-				Method: "POST",
-				Path:   gatewayPath(v.Get("kind")),
-				Body:   t,
-				Command: commandLine("holdfast", "gateway", protocolCommand(v.Get("kind")), "create", id, addr,
-					sizeArg(kib), "--resource-group", v.Get("group")),
-			}, invalid
-		},
+		Call: func(v url.Values) (Call, []FieldError) { return addExportCall(kind, v) },
 	}
+}
+
+func addExportCall(kind model.TargetKind, v url.Values) (Call, []FieldError) {
+	invalid := checkRequired(v, "name", "address", "size", "group")
+	kib, err := name.ParseSizeKiB(v.Get("size"), "G")
+	if err != nil && v.Get("size") != "" {
+		invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
+	}
+	id, addr := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("address"))
+	t := v1.GatewayTarget{ResourceGroup: v.Get("group"), Volumes: []v1.GatewayVolume{{Number: 1, SizeKiB: kib}}}
+	switch kind {
+	case model.TargetISCSI:
+		t.IQN, t.ServiceIPs = id, []string{addr}
+	case model.TargetNVMe:
+		t.NQN, t.ServiceIP = id, addr
+	default:
+		t.Name, t.ServiceIP, t.Volumes[0].ExportPath = id, addr, "/"
+	}
+	o := options{values: v, invalid: invalid, args: []string{"holdfast", "gateway", protocolCommand(string(kind)),
+		"create", id, addr, sizeArg(kib), "--resource-group", v.Get("group")}}
+	o.setClients(kind, &t)
+	if kind == model.TargetISCSI {
+		o.setCHAP(&t)
+	}
+	return Call{Method: "POST", Path: gatewayPath(string(kind)), Body: t, Command: commandLine(o.args...)}, o.invalid
 }

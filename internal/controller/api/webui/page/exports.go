@@ -1,6 +1,8 @@
 package page
 
 import (
+	"cmp"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -14,6 +16,9 @@ type ExportRow struct {
 	Addresses                string
 	Label                    Label
 	Stopped                  bool
+	// Access describes the hosts that may connect. IsOpen means that any host may.
+	Access string
+	IsOpen bool
 }
 
 // BuildExports builds the exports page.
@@ -29,6 +34,7 @@ func BuildExports(f Facts) Exports {
 			Stopped:   t.Stopped,
 			Label:     Label{ToneHealthy, "good", "served"},
 		}
+		row.Access, row.IsOpen = describeAccess(t), gateway.Render(f.World, t).IsOpen()
 		switch {
 		case t.Stopped:
 			row.Label = Label{ToneHealthy, "none", "stopped"}
@@ -40,11 +46,21 @@ func BuildExports(f Facts) Exports {
 	return out
 }
 
+func describeAccess(t *model.Target) string {
+	clients := cmp.Or(JoinWithAnd(t.Allowed), "every host")
+	if t.Username != "" {
+		return clients + ", with CHAP"
+	}
+	return clients
+}
+
 // Protocol returns the display name of the export's protocol.
-func (r ExportRow) Protocol() string {
-	return map[string]string{
-		string(model.TargetISCSI): "iSCSI",
-		string(model.TargetNFS):   "NFS",
-		string(model.TargetNVMe):  "NVMe/TCP",
-	}[r.Kind]
+func (r ExportRow) Protocol() string { return protocolName(model.TargetKind(r.Kind)) }
+
+func protocolName(kind model.TargetKind) string {
+	return map[model.TargetKind]string{
+		model.TargetISCSI: "iSCSI",
+		model.TargetNFS:   "NFS",
+		model.TargetNVMe:  "NVMe/TCP",
+	}[kind]
 }
