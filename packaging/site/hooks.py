@@ -1,4 +1,4 @@
-"""MkDocs hooks that complete the navigation and make links to the rest of the repository work on the site."""
+"""MkDocs hooks that complete the navigation, make links to the rest of the repository work, and improve accessibility."""
 
 import re
 from pathlib import Path
@@ -24,3 +24,9 @@ def on_page_markdown(markdown, page, config, files):
         return link[0]
 
     return RELATIVE_LINK.sub(rewrite, markdown)
+
+
+def on_post_page(output, page, config):
+    """Names the theme's search dialog for screen readers."""
+    dialog = 'data-md-component="search" role="dialog"'
+    return output.replace(dialog, dialog + ' aria-label="Search"')
