@@ -76,7 +76,12 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 			apicall.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
 	}
 	r.Operation = startDelete(tx, rem.Name, picked, others, r.Bool("keep_snaps", false)).ID
-	return append(out, v1.ApiCallRc{RetCode: v1.Deleted, Message: "Successfully deleted " + text + "."}), nil
+	message := "Successfully deleted " + text + "."
+	if r.DryRun {
+		// A plan lists no change for a backup, so this message is all that it shows.
+		message = "These backups would be deleted: " + text + "."
+	}
+	return append(out, v1.ApiCallRc{RetCode: v1.Deleted, Message: message}), nil
 }
 
 // startDelete adds a transfer that deletes backups and other objects by key.
