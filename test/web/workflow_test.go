@@ -63,6 +63,7 @@ func TestWorkflows(t *testing.T) {
 		p.awaitText("The volume is healthy.")
 		s.Node("n2").Stop()
 		p.awaitText("Node n2 is offline")
+		p.await("the alert badge", `document.querySelector("nav .badge")`)
 		s.Node("n2").Start(slog.New(slog.DiscardHandler))
 		p.awaitNoText("Node n2 is offline")
 		s.StopController()

@@ -174,12 +174,12 @@ func getJSON[T any](s *Site, r *http.Request, path string) (T, []v1.ApiCallRc) {
 }
 
 // diagnosis returns the doctor's diagnosis of a volume, or nil if the request fails.
-func (s *Site) diagnosis(r *http.Request, volume string) *v1.Diagnosis {
+func (s *Site) diagnosis(r *http.Request, volume string) *page.Diagnosis {
 	d, errs := getJSON[v1.Diagnosis](s, r, "/v1/resource-definitions/"+url.PathEscape(volume)+"/doctor")
 	if len(errs) > 0 {
 		return nil
 	}
-	return &d
+	return page.BuildDiagnosis(d)
 }
 
 // handlePage registers a page. The build function returns false if the requested object does not exist.
@@ -190,7 +190,7 @@ func (s *Site) handlePage(path, name string, build func(page.Facts, *http.Reques
 		facts := s.facts()
 		facts.Range = r.URL.Query().Get("range")
 		f, ok := build(facts, r)
-		f.Seen, f.AlertCount = seen, len(facts.Status.Alerts)
+		f.Seen = seen
 		if !ok {
 			s.notFound(w, r, f.Section, r.PathValue("name"))
 			return

@@ -187,6 +187,9 @@ func (s *Site) facts() page.Facts {
 // render renders a page and writes the response.
 func (s *Site) render(w http.ResponseWriter, r *http.Request, status int, name string, f page.Frame) {
 	f.Now, f.Scheme, f.ReadOnly = s.cfg.Now(), colorScheme(r), s.isReadOnly(r)
+	if !f.Bare {
+		f.SetAlerts(s.facts().Status.Alerts)
+	}
 	data, err := s.templates.Render(name, f)
 	if err != nil {
 		s.cfg.Log.Error("cannot render a page", "page", r.URL.Path, "err", err)

@@ -57,7 +57,7 @@ func draw(w *model.World, d *model.Definition, h health.Health) *Drawing {
 		c, ok := h.Replicas.Lookup(r.Node)
 		p.Label, p.HasDisk = disklessLabel(r), ok
 		if ok {
-			p.Label = replicaLabel(c)
+			p.Label = replicaLabel(w, d.Name, h, c)
 		}
 		out.Points = append(out.Points, p)
 	}

@@ -7,6 +7,7 @@
 package page
 
 import (
+	"slices"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -79,11 +80,20 @@ type Frame struct {
 	ReadOnly bool
 	// Bare omits the navigation and the search, for a user who may not be logged in.
 	Bare bool
-	// AlertCount is the number of active alerts.
+	// AlertCount is the number of active alerts, and AlertTone is the tone of the most severe one.
 	AlertCount int
+	AlertTone  Tone
 	// Performance is nil for a page without charts.
 	Performance *Performance
 	Body        any
+}
+
+// SetAlerts sets the alert badge of the navigation.
+func (f *Frame) SetAlerts(alerts []v1.Alert) {
+	f.AlertCount, f.AlertTone = len(alerts), ToneAttention
+	if slices.ContainsFunc(alerts, func(a v1.Alert) bool { return a.Severity == v1.AlertCritical }) {
+		f.AlertTone = ToneBad
+	}
 }
 
 // Nav returns the navigation entries.

@@ -32,7 +32,7 @@ type Volume struct {
 	Settings  []Setting
 	Recent    []Change
 	// Diagnosis is the doctor's diagnosis. It is nil if the nodes report no problem.
-	Diagnosis *v1.Diagnosis
+	Diagnosis *Diagnosis
 	// OfflineNodes are the offline nodes of a disconnected volume. Its replicas cannot be compared without
 	// them.
 	OfflineNodes []string
@@ -160,7 +160,7 @@ func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h health.
 func replicaState(w *model.World, r *model.Resource, h health.Health) Replica {
 	out := Replica{Node: r.Node, InUse: replica.IsInUse(w, r)}
 	if c, ok := h.Replicas.Lookup(r.Node); ok {
-		out.Label, out.HasDisk = replicaLabel(c), true
+		out.Label, out.HasDisk = replicaLabel(w, r.Definition, h, c), true
 	} else {
 		out.Label = disklessLabel(r)
 	}

@@ -204,7 +204,7 @@ func volumeRow(w *model.World, d *model.Definition, h health.Health, l Label) Vo
 		}
 		c := Chip{Node: r.Node, InUse: replica.IsInUse(w, r)}
 		if state, ok := h.Replicas.Lookup(r.Node); ok {
-			c.Label = replicaLabel(state)
+			c.Label = replicaLabel(w, d.Name, h, state)
 			row.Diskful = append(row.Diskful, c)
 			continue
 		}

@@ -56,6 +56,7 @@ async function refresh() {
       document.body.dataset.seen = page.body.dataset.seen;
       const picked = new Set([...document.querySelectorAll(".pick :checked")].map((b) => b.value));
       morph(document.getElementById("main"), page.getElementById("main"));
+      morph(document.getElementById("nav"), page.getElementById("nav"));
       // Rows may have moved, so restore the selection by name.
       for (const b of document.querySelectorAll("tbody .pick input")) b.checked = picked.has(b.value);
       localizeTimes();
