@@ -116,6 +116,14 @@ func (s *Site) registerProtectionPages() {
 			Body:    page.BuildProtection(f, page.ParseFilter(r.URL.Query()), planned.Data),
 		}, true
 	})
+	// This page lists the bucket, so it is not refreshed automatically.
+	s.handlePage("/protection/remotes/{name}", "bucket", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		body, ok := page.BuildBucket(f, r.PathValue("name"), page.ParseFilter(r.URL.Query()),
+			func(remote string) (v1.BackupList, []v1.ApiCallRc) {
+				return getJSON[v1.BackupList](s, r, "/v1/remotes/"+url.PathEscape(remote)+"/backups")
+			})
+		return page.Frame{Title: body.Remote.RemoteName, Section: "/protection", Body: body}, ok
+	})
 	s.handlePage("/exports", "exports", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Exports", Section: "/exports", Live: "all", Body: page.BuildExports(f)}, true
 	})

@@ -241,11 +241,13 @@ func apiPath(parts ...string) string {
 	return out
 }
 
+const requiredMessage = "This field is required."
+
 func checkRequired(v url.Values, fields ...string) []FieldError {
 	var out []FieldError
 	for _, f := range fields {
 		if strings.TrimSpace(v.Get(f)) == "" {
-			out = append(out, FieldError{f, "This field is required."})
+			out = append(out, FieldError{f, requiredMessage})
 		}
 	}
 	return out

@@ -50,7 +50,7 @@ func addBucketAction() Action {
 		Call: func(v url.Values) (Call, []FieldError) {
 			get := func(f string) string { return strings.TrimSpace(v.Get(f)) }
 			o := options{values: v, args: []string{"holdfast", "remote", "create", "s3", get("name"), get("endpoint"),
-				get("bucket"), get("region"), get("key")}}
+				get("bucket"), get("region"), "KEY"}}
 			body := v1.S3Remote{RemoteName: get("name"), Endpoint: get("endpoint"), Bucket: get("bucket"),
 				Region: get("region"), AccessKey: get("key"), SecretKey: get("secret"), EncryptionKey: get("identity")}
 			body.Prefix, body.LockDays, body.Access = o.text("prefix"), o.count("lock-days"), o.text("access-mode")
@@ -70,18 +70,24 @@ func bucketFields(Facts, url.Values) []Field {
 		{Name: "endpoint", Label: "Endpoint", Kind: "text", Help: "For example, https://s3.eu-central-1.amazonaws.com"},
 		{Name: "bucket", Label: "Bucket", Kind: "text"},
 		{Name: "region", Label: "Region", Kind: "text"},
-		{Name: "key", Label: "Access key", Kind: "text"},
+		secretField("key", "Access key"),
 		secretField("secret", "Secret key"),
 		{Name: "prefix", Label: "Prefix", Kind: "text", Help: "Optional directory within the bucket"},
 		{Name: "identity", Label: "Encryption key", Kind: "password",
 			Help: "Optional; the last line of a file from 'holdfast remote generate-key'. A restore needs it."},
 		{Name: "lock-days", Label: "Days of object lock", Kind: "text",
 			Help: "Optional; no user can delete a backup during that time"},
-		{Name: "as-of", Label: "Read as of", Kind: "text",
-			Help: "Only for the recovery from an intrusion: a time before it, such as 2026-12-24T18:00:00Z"},
-		{Name: "access-mode", Label: "Access", Kind: "select", Options: []Option{{"", "Read and write"},
-			{v1.AccessWriteOnly, "Write-only: never delete"}, {v1.AccessReadOnly, "Read-only: only restore"}}},
+		{Name: "as-of", Label: "Read as of", Kind: "text", Help: asOfHelp},
+		{Name: "access-mode", Label: "Access", Kind: "select", Options: accessModeOptions("")},
 	}
+}
+
+const asOfHelp = "Only for the recovery from an intrusion: a time before it, such as 2026-12-24T18:00:00Z"
+
+// accessModeOptions returns the access modes of a bucket, with the given value for reading and writing.
+func accessModeOptions(readWrite string) []Option {
+	return []Option{{readWrite, "Read and write"}, {v1.AccessWriteOnly, "Write-only: never delete"},
+		{v1.AccessReadOnly, "Read-only: only restore"}}
 }
 
 func restoreAllAction() Action {

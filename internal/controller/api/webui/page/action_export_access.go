@@ -95,7 +95,7 @@ func editExportAction() Action {
 			if addresses := o.edited("service-ips"); addresses != nil {
 				t.ServiceIPs = splitList(*addresses)
 				if len(t.ServiceIPs) == 0 {
-					o.invalid = append(o.invalid, FieldError{"service-ips", "This field is required."})
+					o.invalid = append(o.invalid, FieldError{"service-ips", requiredMessage})
 				}
 			}
 			if isEdited(v, "access", "clients") {

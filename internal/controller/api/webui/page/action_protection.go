@@ -14,7 +14,7 @@ import (
 func protectionActions() []Action {
 	return []Action{restoreBackupAction(), verifyBackupAction(), abortBackupAction(), addBucketAction(),
 		restoreAllAction(), deleteRemoteAction(), addScheduleAction(),
-		deleteScheduleAction(),
+		editBucketAction(), bucketKeysAction(), deleteBackupAction(), editScheduleAction(), deleteScheduleAction(),
 		toggleScheduleAction("enable", "Enable", "The first backup is created at the next scheduled time."),
 		toggleScheduleAction("disable", "Disable",
 			"Existing backups are kept. The setting of a volume overrides that of its group, "+

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -20,34 +21,52 @@ type Backups struct {
 
 // BackupRow is a backup of a volume.
 type BackupRow struct {
-	Remote, ID, Problem       string
-	Consistency               v1.Consistency
-	At                        time.Time
-	IsIncremental, CanRestore bool
+	Volume, Remote, ID, Problem string
+	Consistency                 v1.Consistency
+	At                          time.Time
+	IsIncremental, CanRestore   bool
+	// CanDelete means that a listing has found the backup. LockedUntil is the last day of its object lock, if any.
+	CanDelete   bool
+	LockedUntil string
 }
 
+// BackupLister returns backups on an S3 remote, or the reason why it cannot.
+type BackupLister func(remote string) (v1.BackupList, []v1.ApiCallRc)
+
 // BuildBackups builds the page of a volume's backups. list returns those in one bucket.
-func BuildBackups(f Facts, volume string, list func(remote string) (v1.BackupList, []v1.ApiCallRc)) Backups {
+func BuildBackups(f Facts, volume string, list BackupLister) Backups {
 	out := Backups{Volume: volume}
 	for _, r := range render.Remotes(f.World).S3Remotes {
 		found, errs := list(r.RemoteName)
 		out.Errors = append(out.Errors, errs...)
-		for _, b := range found.Linstor {
-			row := BackupRow{Remote: r.RemoteName, ID: b.ID, Problem: b.FailMessages, Consistency: b.Consistency,
-				IsIncremental: b.BasedOnID != "", CanRestore: b.Restorable}
-			if b.StartTimestamp > 0 {
-				row.At = time.UnixMilli(b.StartTimestamp)
-			}
-			if !b.Shipping {
-				out.Rows = append(out.Rows, row)
-			}
-		}
+		out.Rows = append(out.Rows, backupRows(f, r.RemoteName, found)...)
 	}
 	slices.SortFunc(out.Rows, newestBackupFirst)
 	return out
 }
 
-func newestBackupFirst(a, b BackupRow) int { return b.At.Compare(a.At) }
+// backupRows returns the backups of a listing, except those that are still being uploaded.
+func backupRows(f Facts, remote string, found v1.BackupList) (out []BackupRow) {
+	for _, b := range found.Linstor {
+		row := BackupRow{Volume: b.OriginRsc, Remote: remote, ID: b.ID, Problem: b.FailMessages,
+			Consistency: b.Consistency, IsIncremental: b.BasedOnID != "", CanRestore: b.Restorable,
+			CanDelete: b.S3 != nil}
+		if b.StartTimestamp > 0 {
+			row.At = time.UnixMilli(b.StartTimestamp)
+		}
+		if until := time.UnixMilli(b.LockedUntil); until.After(f.Now) {
+			row.LockedUntil = until.UTC().Format(time.DateOnly)
+		}
+		if !b.Shipping {
+			out = append(out, row)
+		}
+	}
+	return out
+}
+
+func newestBackupFirst(a, b BackupRow) int {
+	return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID))
+}
 
 // latestBackups returns the last backup and the last failure for each remote, which are known without a listing.
 func latestBackups(w *model.World, volume string) (out []BackupRow) {
@@ -55,7 +74,7 @@ func latestBackups(w *model.World, volume string) (out []BackupRow) {
 		if t.Kind != model.TransferBackup || t.Active() || t.Aborted {
 			continue
 		}
-		row := BackupRow{Remote: t.Remote, ID: t.Backup, At: t.DataTime(), Problem: t.Problem,
+		row := BackupRow{Volume: volume, Remote: t.Remote, ID: t.Backup, At: t.DataTime(), Problem: t.Problem,
 			IsIncremental: t.BaseBackup != "", CanRestore: t.Problem == "" && t.To == nil}
 		if s, ok := w.Snapshots.Get(volume, t.Snapshot); ok && s.UUID == t.SnapshotUUID {
 			row.Consistency = s.Consistency

@@ -60,7 +60,10 @@ type TransferRow struct {
 type ScheduleRow struct{ Name, Full, Incremental, Retention string }
 
 // RemoteRow is a backup destination outside the cluster.
-type RemoteRow struct{ Name, Kind, Address string }
+type RemoteRow struct {
+	Name, Kind, Address string
+	IsBucket            bool
+}
 
 // BuildProtection builds the protection page, with the least protected volumes first. The parameter planned
 // lists the upcoming scheduled backups.
@@ -121,7 +124,8 @@ func remoteRows(w *model.World) (rows []RemoteRow) {
 				model.RemoteLinstor: "another cluster",
 				model.RemoteEBS:     "EBS",
 			}[r.Kind],
-			Address: r.Endpoint,
+			Address:  r.Endpoint,
+			IsBucket: r.Kind == model.RemoteS3,
 		}
 		if r.Bucket != "" {
 			row.Address += "/" + r.Bucket
