@@ -84,7 +84,8 @@ func samplePages(s *fixture.Fixture) []string {
 		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair",
 		"/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web",
 		"/do/heal?volume=web&survivor=" + s.DiskfulNodes("web")[0], "/volumes/nosuch",
-		"/volumes/" + longName, "/do/delete-volume?volume=" + longName, "/do/add-bucket", "/web/login"}
+		"/volumes/" + longName, "/do/delete-volume?volume=" + longName, "/do/add-bucket", "/web/login",
+		"/protection/remotes/offsite", "/do/add-iscsi-export", "/do/edit-settings?on=controller"}
 }
 
 // longName has the maximum length of a name and contains no line break opportunity.

@@ -106,6 +106,10 @@ func TestRoles(t *testing.T) {
 		if deleted || got.Code != http.StatusConflict || strings.Contains(got.Body.String(), "<img") {
 			t.Fatalf("delete as %s: status = %d: %s", user, got.Code, got.Body)
 		}
+		if got := visit(s, "POST", "/do/add-token", url.Values{"description": {"mine"}, "role": {"administrator"}},
+			cookie...); got.Code != http.StatusConflict || planHashPattern.MatchString(got.Body.String()) {
+			t.Errorf("new token as %s: status = %d: %s", user, got.Code, got.Body)
+		}
 		if got := visit(s, "GET", "/activity/sos", nil, cookie...); got.Code != http.StatusForbidden {
 			t.Errorf("SOS report: status = %d for the %s, want 403", got.Code, user)
 		}

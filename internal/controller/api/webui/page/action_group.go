@@ -27,6 +27,9 @@ func groupField(f Facts) Field {
 		if k := g.PlaceCount(); k > 0 {
 			text += " (" + formatReplicas(k) + ")"
 		}
+		if isEncrypted(g) {
+			text += ", encrypted"
+		}
 		out.Options = append(out.Options, Option{g.Name, text})
 	}
 	return out
@@ -122,10 +125,18 @@ func addGroupAction() Action {
 		Title:  func(url.Values) string { return "New resource group" },
 		Text:   "Volumes are created from a resource group and follow its policy.",
 		Fields: func(f Facts, _ url.Values) []Field {
-			return append([]Field{{Name: "name", Label: "Name", Kind: "text"}}, policyFields(f, nil)...)
+			return slices.Concat([]Field{{Name: "name", Label: "Name", Kind: "text"}}, policyFields(f, nil),
+				[]Field{{Name: "encryption", Label: "Encryption", Kind: "select",
+					Options: []Option{{"", "none"}, {"luks", "encrypt the disks with LUKS"}},
+					Help:    "Needs the master passphrase, and does not encrypt the replication traffic"}})
 		},
+		Warn: encryptionWarning,
 		Call: func(v url.Values) (Call, []FieldError) {
 			filter, args := parsePolicy(v, false)
+			if v.Get("encryption") != "" {
+				filter.LayerStack = []string{"drbd", "luks", "storage"}
+				args = append(args, "--layer-list", strings.Join(filter.LayerStack, ","))
+			}
 			n := strings.TrimSpace(v.Get("name"))
 			return Call{
 				Method:  "POST",
@@ -135,6 +146,13 @@ func addGroupAction() Action {
 			}, checkRequired(v, "name")
 		},
 	}
+}
+
+func encryptionWarning(f Facts, v url.Values) string {
+	if _, unlocked := f.World.MasterKey(); unlocked || v.Get("encryption") == "" {
+		return ""
+	}
+	return "Volumes of this group cannot be created until you set or enter the master passphrase in Settings."
 }
 
 func changeGroupAction() Action {

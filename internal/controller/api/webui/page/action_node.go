@@ -18,7 +18,11 @@ func nodeActions() []Action {
 		nodeAction("reconnect", "Reconnect", "Reconnect to ",
 			"The controller closes its connection to the satellite and connects again. Volumes are not affected.",
 			"PUT", "reconnect", "reconnect"),
-		deleteNodeAction(), maintenanceAction(false), maintenanceAction(true), declareLostAction()}
+		nodeAction("join-token", "Create join token", "Create a join token for ",
+			"The token lets the satellite on that host join the cluster. It is valid for an hour and shown only once.",
+			"POST", "join-token", "join-token"),
+		addPathAction(), deletePathAction(), deleteNodeAction(),
+		maintenanceAction(false), maintenanceAction(true), declareLostAction()}
 }
 
 func evacuateAction() Action {
@@ -98,7 +102,8 @@ func nodesLink(url.Values) Link { return Link{"Nodes", "/nodes"} }
 
 func addNodeAction() Action {
 	return Action{Name: "add-node", Button: "Add node", Title: func(url.Values) string { return "Add node" },
-		Text: "A node is a host that runs the satellite.",
+		Text: "A node is a host that runs the satellite. If the cluster requires a join token, " +
+			"the result shows the command to run on that host.",
 		Back: func(v url.Values) Link {
 			if v.Get("name") == "" {
 				return Link{"Nodes", "/nodes"}

@@ -13,7 +13,7 @@ import (
 
 func settingActions() []Action {
 	return []Action{setPropertyAction(), unlockAction(), createPassphraseAction(), changePassphraseAction(),
-		logLevelAction(), revokeTokenAction()}
+		logLevelAction(), editSettingsAction(), addTokenAction(), revokeTokenAction()}
 }
 
 func settingsLink(url.Values) Link { return Link{"Settings", "/settings"} }
@@ -98,13 +98,8 @@ func setPropertyAction() Action {
 		},
 		Text: "The most specific setting applies: the properties of a volume override those of its group, " +
 			"its node and the cluster.",
-		Back: func(v url.Values) Link { return propOwnerOf(v).back(v) },
-		Split: func(v url.Values) []url.Values {
-			if v.Get("on") != "volume" {
-				return []url.Values{v}
-			}
-			return splitByVolume(v)
-		},
+		Back:   func(v url.Values) Link { return propOwnerOf(v).back(v) },
+		Split:  splitByPropOwner,
 		Fields: propertyFields,
 		Call: func(v url.Values) (Call, []FieldError) {
 			key, value := strings.TrimSpace(v.Get("key")), strings.TrimSpace(v.Get("value"))
@@ -116,21 +111,44 @@ func setPropertyAction() Action {
 					})
 			}
 			o := propOwnerOf(v)
-			args := []string{"holdfast", o.noun, "set-property"}
-			if strings.HasPrefix(value, "-") {
-				args = append(args, "--")
-			}
-			for _, f := range o.fields {
-				args = append(args, v.Get(f))
-			}
 			body := v1.ControllerPropsModify{OverrideProps: map[string]string{key: value}}
-			args = append(args, key, value)
 			if value == "" {
-				body, args = v1.ControllerPropsModify{DeleteProps: []string{key}}, args[:len(args)-1]
+				body = v1.ControllerPropsModify{DeleteProps: []string{key}}
 			}
-			return Call{Method: o.method, Path: o.path(v), Body: body, Command: commandLine(args...)}, invalid
+			return Call{Method: o.method, Path: o.path(v), Body: body, Command: o.command(v, key, value)}, invalid
 		},
 	}
+}
+
+func splitByPropOwner(v url.Values) []url.Values {
+	if v.Get("on") != "volume" {
+		return []url.Values{v}
+	}
+	return splitByVolume(v)
+}
+
+// command returns the command line that sets a property, or removes it if the value is empty.
+func (o propOwner) command(v url.Values, key, value string) string {
+	args := []string{"holdfast", o.noun, "set-property"}
+	if strings.HasPrefix(value, "-") {
+		args = append(args, "--")
+	}
+	for _, f := range o.fields {
+		args = append(args, v.Get(f))
+	}
+	if args = append(args, key); value != "" {
+		args = append(args, value)
+	}
+	return commandLine(args...)
+}
+
+// hiddenFields returns the fields that identify the object.
+func (o propOwner) hiddenFields() []Field {
+	out := []Field{hiddenField("on")}
+	for _, name := range o.fields {
+		out = append(out, hiddenField(name))
+	}
+	return out
 }
 
 func objectName(v url.Values, fields []string) string {
@@ -146,10 +164,7 @@ func objectName(v url.Values, fields []string) string {
 
 func propertyFields(f Facts, v url.Values) []Field {
 	o := propOwnerOf(v)
-	out := []Field{hiddenField("on")}
-	for _, name := range o.fields {
-		out = append(out, hiddenField(name))
-	}
+	out := o.hiddenFields()
 	key := Field{
 		Name:  "key",
 		Label: "Property",

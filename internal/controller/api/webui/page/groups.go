@@ -1,6 +1,7 @@
 package page
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
@@ -53,6 +54,9 @@ func describePolicy(g *model.Group) string {
 	if n := g.PlaceCount(); n > 0 {
 		parts[0] = formatReplicas(n)
 	}
+	if isEncrypted(g) {
+		parts = append(parts, "encrypted")
+	}
 	f := g.Filter
 	for _, p := range []struct {
 		prefix string
@@ -65,6 +69,10 @@ func describePolicy(g *model.Group) string {
 		}
 	}
 	return describe.Capitalize(strings.Join(parts, ", "))
+}
+
+func isEncrypted(g *model.Group) bool {
+	return slices.ContainsFunc(g.Filter.LayerStack, func(layer string) bool { return strings.EqualFold(layer, "luks") })
 }
 
 // requiredPools returns the storage pools that a group is restricted to.

@@ -201,6 +201,9 @@ type Node struct {
 	Evicted     bool
 	// InMaintenance means that the node gets no new replicas and is not evicted.
 	InMaintenance bool
+	// HasJoined means that a satellite has been accepted as this node.
+	HasJoined   bool
+	Connections []Connection
 }
 
 // UnsupportedFeature is a layer or storage provider that a node does not support.
@@ -227,6 +230,8 @@ func BuildNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	out := Node{
 		Type:          strings.ToLower(string(n.Type)),
 		Interfaces:    n.Interfaces,
+		HasJoined:     n.Identity != "",
+		Connections:   connectionsOf(w, n.Name),
 		Active:        n.ActiveInterface,
 		Evacuating:    n.Evacuating,
 		Evicted:       n.Evicted,

@@ -56,7 +56,7 @@ func BuildSearch(f Facts, text string) Search {
 	for _, a := range []Hit{{"action", "New volume", "/do/spawn"}, {"action", "Add node", "/do/add-node"},
 		{"action", "New group", "/do/add-group"},
 		{"action", "Add storage", "/storage/disks"}, {"action", "Restore a backup", "/do/restore-backup"},
-		{"action", "Add an S3 bucket", "/do/add-bucket"},
+		{"action", "Add an S3 bucket", "/do/add-bucket"}, {"action", "New token", "/do/add-token"},
 		{"page", "Settings", "/settings"}, {"page", "Activity", "/activity"}} {
 		match(a.Kind, a.Text, a.Href)
 	}

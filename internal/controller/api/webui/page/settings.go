@@ -34,6 +34,8 @@ type Token struct {
 	ID                         int64
 	Description, Role, Expires string
 	Active                     bool
+	// Groups are the resource groups to which the role is restricted.
+	Groups string
 	// Address is the only address from which the token is accepted, or empty. AddressOnly means that requests
 	// from there need no secret.
 	Address     string
@@ -55,6 +57,7 @@ func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.Contr
 				ID:          t.ID,
 				Description: t.Description,
 				Role:        t.Role,
+				Groups:      JoinWithAnd(t.ResourceGroups),
 				Expires:     t.ExpiresAt,
 				Active:      t.IsActive,
 				Address:     t.IpFilter,
