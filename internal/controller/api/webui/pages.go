@@ -116,6 +116,14 @@ func (s *Site) registerProtectionPages() {
 			Body:    page.BuildProtection(f, page.ParseFilter(r.URL.Query()), planned.Data),
 		}, true
 	})
+	// This page lists the bucket, so it is not refreshed automatically.
+	s.handlePage("/protection/remotes/{name}", "bucket", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		body, ok := page.BuildBucket(f, r.PathValue("name"), page.ParseFilter(r.URL.Query()),
+			func(remote string) (v1.BackupList, []v1.ApiCallRc) {
+				return getJSON[v1.BackupList](s, r, "/v1/remotes/"+url.PathEscape(remote)+"/backups")
+			})
+		return page.Frame{Title: body.Remote.RemoteName, Section: "/protection", Body: body}, ok
+	})
 	s.handlePage("/exports", "exports", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Exports", Section: "/exports", Live: "all", Body: page.BuildExports(f)}, true
 	})
@@ -174,12 +182,12 @@ func getJSON[T any](s *Site, r *http.Request, path string) (T, []v1.ApiCallRc) {
 }
 
 // diagnosis returns the doctor's diagnosis of a volume, or nil if the request fails.
-func (s *Site) diagnosis(r *http.Request, volume string) *v1.Diagnosis {
+func (s *Site) diagnosis(r *http.Request, volume string) *page.Diagnosis {
 	d, errs := getJSON[v1.Diagnosis](s, r, "/v1/resource-definitions/"+url.PathEscape(volume)+"/doctor")
 	if len(errs) > 0 {
 		return nil
 	}
-	return &d
+	return page.BuildDiagnosis(d)
 }
 
 // handlePage registers a page. The build function returns false if the requested object does not exist.
@@ -190,7 +198,7 @@ func (s *Site) handlePage(path, name string, build func(page.Facts, *http.Reques
 		facts := s.facts()
 		facts.Range = r.URL.Query().Get("range")
 		f, ok := build(facts, r)
-		f.Seen, f.AlertCount = seen, len(facts.Status.Alerts)
+		f.Seen = seen
 		if !ok {
 			s.notFound(w, r, f.Section, r.PathValue("name"))
 			return
