@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -65,8 +64,7 @@ func (p protocol) warnIfOpen(c *cli.Call, t v1.GatewayTarget) {
 	case client.GatewayNFS:
 		fix = modify + " --allowed-ips NETWORK'."
 	}
-	fmt.Fprintf(c.Env.Err, "Warning: every host that can reach target '%s' can read and overwrite its data.\n%s\n",
-		idOf(t), fix)
+	c.Warnf("Every host that can reach target '%s' can read and overwrite its data.\n%s", idOf(t), fix)
 }
 
 func (p protocol) modify() *cli.Command {

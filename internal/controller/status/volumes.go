@@ -59,7 +59,7 @@ func summarize(w *model.World, d *model.Definition) v1.VolumeSummary {
 func summarizeReplica(w *model.World, r *model.Resource, h health.Health) (out v1.ReplicaSummary, usedKiB *int64) {
 	out = v1.ReplicaSummary{Node: r.Node, State: health.DescribeDiskless(r)}
 	if state, ok := h.Replicas.Lookup(r.Node); ok {
-		out.State = state.Text()
+		out.State = h.Shown(w, r.Definition, state).Text()
 	}
 	if r.Diskless == model.Diskful && len(r.Volumes) > 0 {
 		out.StoragePool = r.Volumes[0].Pool

@@ -38,6 +38,29 @@ func (h Health) Condition(d *model.Definition) v1.VolumeHealth {
 	return v1.VolumeUnknown
 }
 
+// ReplicaDisputed replaces ReplicaHealthy during a possible split brain. Only Shown returns it.
+const ReplicaDisputed ReplicaState = "disputed"
+
+// Shown returns the state of a replica of the given resource as users see it. In a split brain, each side reports its
+// own data as up to date, although the user has yet to decide which is.
+func (h Health) Shown(w *model.World, resource string, s ReplicaState) ReplicaState {
+	if s != ReplicaHealthy || !h.StandAlone {
+		return s
+	}
+	for node := range h.Replicas.All {
+		st, ok := w.ResourceStatus.Get(resource, node)
+		if !ok {
+			continue
+		}
+		for peer := range st.StandAloneSince {
+			if r, ok := w.Resources.Get(resource, peer); ok && r.Diskless == model.Diskful {
+				return ReplicaDisputed
+			}
+		}
+	}
+	return s
+}
+
 // Text describes the state to a user.
 func (s ReplicaState) Text() string {
 	switch s {
@@ -55,6 +78,8 @@ func (s ReplicaState) Text() string {
 		return "node offline"
 	case ReplicaFailed:
 		return "failed"
+	case ReplicaDisputed:
+		return "may differ"
 	case ReplicaStale:
 		return "not up to date"
 	}

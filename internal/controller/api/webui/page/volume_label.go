@@ -47,14 +47,10 @@ func volumeLabel(d *model.Definition, h health.Health) Label {
 	return Label{ToneHealthy, "good", "Healthy"}
 }
 
-// replicaLabel returns the label for the state of a diskful replica. In a split brain, each side reports its own data
-// as up to date, although the user has yet to decide which is.
+// replicaLabel returns the label for the state of a diskful replica.
 func replicaLabel(w *model.World, volume string, h health.Health, c health.ReplicaState) Label {
-	if c == health.ReplicaHealthy && h.StandAlone && hasSeparatedDisks(w, volume, h) {
-		return Label{ToneAttention, "attention", "may differ"}
-	}
-	switch c {
-	case health.ReplicaUnreplicated, health.ReplicaStale:
+	switch c = h.Shown(w, volume, c); c {
+	case health.ReplicaUnreplicated, health.ReplicaStale, health.ReplicaDisputed:
 		return Label{ToneAttention, "attention", c.Text()}
 	case health.ReplicaCreating, health.ReplicaSyncing:
 		return Label{ToneInProgress, "working", c.Text()}
@@ -67,22 +63,6 @@ func replicaLabel(w *model.World, volume string, h health.Health, c health.Repli
 	case health.ReplicaHealthy: // returned below
 	}
 	return Label{ToneHealthy, "good", c.Text()}
-}
-
-// hasSeparatedDisks reports whether two diskful replicas have stopped replicating to each other.
-func hasSeparatedDisks(w *model.World, volume string, h health.Health) bool {
-	for node := range h.Replicas.All {
-		st, ok := w.ResourceStatus.Get(volume, node)
-		if !ok {
-			continue
-		}
-		for peer := range st.StandAloneSince {
-			if r, ok := w.Resources.Get(volume, peer); ok && r.Diskless == model.Diskful {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // severity returns the sort order of a tone. Lower values need more attention.
