@@ -17,11 +17,13 @@ func Command() *cli.Command {
 func initialize() *cli.Command {
 	return &cli.Command{
 		Name: "init",
-		Short: "Installs Holdfast on hosts over ssh, creates a storage pool and a resource group, and verifies them " +
-			"with a test volume. Run it again to resume, or to add hosts. --dry-run stops after the plan.",
+		Short: "Sets up this host (--local) or installs several hosts over ssh (--nodes), with a storage pool and a " +
+			"resource group, and verifies them with a test volume. Run it again to resume, or to add hosts. " +
+			"--dry-run stops after the plan.",
 		Local: true,
 		Args: func(s *args.Spec) {
-			s.Opt("--nodes", "comma-separated host names or IP addresses, on the network for replication").Require()
+			s.Flag("--local", "make this host a cluster of one node; needs root, but not ssh, DRBD or systemd")
+			s.Opt("--nodes", "comma-separated host names or IP addresses, on the network for replication")
 			s.Opt("--controllers", "number of controllers; they run on the first hosts").
 				Choose("1", "3", "5").WithDefault("1")
 			s.Opt("--device", "empty disks for an LVM thin pool, as PATH for all hosts or HOST=PATH for one; "+
@@ -38,6 +40,9 @@ func run(ctx context.Context, c *cli.Call) error {
 	if c.Globals.Curl || c.Globals.MachineReadable {
 		return cli.Usagef("Error: 'cluster init' supports neither --curl nor --machine-readable; nothing was done")
 	}
+	if !c.Args.Bool("local") && c.Args.Str("nodes") == "" {
+		return cli.Usagef("Error: 'cluster init' needs --local for this host alone, or --nodes HOST,... for several")
+	}
 	words := []string{"cluster", "init"}
 	for _, option := range []string{"nodes", "controllers", "release", "ssh"} {
 		words = append(words, "--"+option+"="+c.Args.Str(option))
@@ -45,8 +50,10 @@ func run(ctx context.Context, c *cli.Call) error {
 	for _, device := range c.Args.List("device") {
 		words = append(words, "--device="+device)
 	}
-	if c.Args.Bool("yes") {
-		words = append(words, "--yes")
+	for _, flag := range []string{"local", "yes"} {
+		if c.Args.Bool(flag) {
+			words = append(words, "--"+flag)
+		}
 	}
 	if c.Globals.DryRun {
 		words = append(words, "--dry-run")

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,8 +25,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
-const clusterUsage = `usage: holdfast-controller cluster init --nodes HOST,... [options]
-Installs a cluster over ssh. 'holdfast cluster init --help' describes the options.`
+const clusterUsage = `usage: holdfast-controller cluster init {--nodes HOST,... | --local} [options]
+Installs a cluster over ssh, or on this host. 'holdfast cluster init --help' describes the options.`
 
 // Cluster implements the "cluster" subcommand: "init", and "relay", which init runs on the first host.
 func Cluster(st daemon.Streams, args []string) int {
@@ -54,6 +55,7 @@ func parseClusterArgs(ctx context.Context, st daemon.Streams, args []string) (*b
 	flags := flag.NewFlagSet("cluster", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.IntVar(&in.Controllers, "controllers", 1, "")
+	flags.BoolVar(&in.Local, "local", false, "")
 	flags.BoolVar(&in.DryRun, "dry-run", false, "")
 	flags.Func("device", "", func(v string) error { in.Devices = append(in.Devices, v); return nil })
 	nodes, release, ssh := flags.String("nodes", "", ""), flags.String("release", ".", ""), flags.String("ssh", "", "")
@@ -65,7 +67,17 @@ func parseClusterArgs(ctx context.Context, st daemon.Streams, args []string) (*b
 	if !isInit || flags.NArg() > 0 {
 		return nil, errors.New("expected the subcommand init and its options")
 	}
-	in.Nodes, in.Release = strings.Split(*nodes, ","), os.DirFS(cmp.Or(*release, "."))
+	if in.Local && (*ssh != "" || *release != ".") {
+		return nil, errors.New("--local uses the installed binaries; omit --ssh and --release")
+	}
+	if *nodes != "" {
+		in.Nodes = strings.Split(*nodes, ",")
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("cannot find the directory of this binary: %w", err)
+	}
+	in.BinDir, in.Release = filepath.Dir(self), os.DirFS(cmp.Or(*release, "."))
 	in.Shell = remoteshell.Shell{
 		Run: linstordb.Execute,
 		SSH: strings.Fields(cmp.Or(strings.TrimSpace(*ssh), remoteshell.DefaultSSH)),

@@ -1,7 +1,8 @@
 // Package bootstrap implements 'holdfast cluster init': it installs a cluster on empty hosts over a remote
-// shell, and verifies it with a test volume.
+// shell, or on this host alone, and verifies it with a test volume.
 //
 // Invariants: nothing is changed until all hosts have passed the checks and the user has confirmed the plan.
+// Only a local installation that formats no disk needs no confirmation.
 // Every step is idempotent and no progress is recorded, so running the command again resumes it. The first
 // change on a host is its marker file, which distinguishes an interrupted installation from another cluster.
 package bootstrap
@@ -39,6 +40,8 @@ type Installer struct {
 	// Release is the directory with the release files of the given Version, such as "1.2.3".
 	Release fs.FS
 	Version string
+	// BinDir is searched first for the daemons of a local installation.
+	BinDir string
 	// Confirm is called after the plan has been printed. If it returns an error, nothing is changed.
 	Confirm func() error
 	Out     io.Writer
@@ -49,6 +52,8 @@ type Installer struct {
 	api   *client.Client
 	// id identifies the cluster in the hosts' marker files.
 	id string
+	// withoutDRBD means that the resource group creates volumes that cannot be replicated.
+	withoutDRBD bool
 }
 
 type step struct {
@@ -64,7 +69,11 @@ func (in *Installer) Run(ctx context.Context) (err error) {
 	if in.api, err = client.New(client.Config{Transport: &relayTransport{installer: in}}); err != nil {
 		return err
 	}
-	fmt.Fprintln(in.Out, "Checking the hosts.")
+	if !in.Local {
+		fmt.Fprintln(in.Out, "Checking the hosts.")
+	} else if err := in.checkRoot(ctx); err != nil {
+		return err
+	}
 	if err := in.preflight(ctx); err != nil {
 		return err
 	}
@@ -73,26 +82,35 @@ func (in *Installer) Run(ctx context.Context) (err error) {
 		fmt.Fprintln(in.Out, "This was a dry run. Nothing was changed.")
 		return nil
 	}
-	if err := in.Confirm(); err != nil {
-		return err
+	if h := in.first(); !in.Local || (len(h.devices) > 0 && !h.report.PoolExists) {
+		if err := in.Confirm(); err != nil {
+			return err
+		}
 	}
-	steps := []step{
+	steps := in.steps()
+	for i, s := range steps {
+		fmt.Fprintf(in.Out, "[%d/%d] %s\n", i+1, len(steps), s.title)
+		if err := s.run(ctx); err != nil {
+			return apierror.New(v1.FailUnknownError, "%s failed.", s.title).Because("%s", describe(err)).
+				Fix("Fix the problem and run the same command again to resume. %s on a host shows its logs.",
+					in.first().logCommand())
+		}
+	}
+	in.printNextSteps()
+	return nil
+}
+
+func (in *Installer) steps() []step {
+	if in.Local {
+		return in.localSteps()
+	}
+	return []step{
 		{"Installing the packages", in.install},
 		{"Starting the controllers", in.startControllers},
 		{"Joining the nodes", in.joinNodes},
 		{"Creating the storage pools and the resource group", in.createStorage},
 		{"Verifying replication with a test volume", in.verify},
 	}
-	for i, s := range steps {
-		fmt.Fprintf(in.Out, "[%d/%d] %s\n", i+1, len(steps), s.title)
-		if err := s.run(ctx); err != nil {
-			return apierror.New(v1.FailUnknownError, "%s failed.", s.title).Because("%s", describe(err)).
-				Fix("Fix the problem and run the same command again to resume. " +
-					"'journalctl -u \"holdfast-*\"' on a host shows its logs.")
-		}
-	}
-	in.printNextSteps()
-	return nil
 }
 
 func (in *Installer) first() *host { return in.hosts[0] }
@@ -107,8 +125,14 @@ const outputStart = "holdfast-output"
 // run runs a script as root on a host. The script stops at the first failing command, and args become its
 // positional parameters, so that they are never interpreted by a shell.
 func (in *Installer) run(ctx context.Context, h *host, script string, input []byte, args ...string) (string, error) {
-	command := hostio.Command(append([]string{"sh", "-ec", "echo " + outputStart + "; " + script, "sh"}, args...)...)
-	out, err := in.Shell.Remote(ctx, h.target, asRoot+command.String(), input)
+	argv := append([]string{"sh", "-ec", "echo " + outputStart + "; " + script, "sh"}, args...)
+	var out []byte
+	var err error
+	if in.Local {
+		out, err = in.runLocally(ctx, argv, input)
+	} else {
+		out, err = in.Shell.Remote(ctx, h.target, asRoot+hostio.Command(argv...).String(), input)
+	}
 	_, output, _ := strings.Cut(string(out), outputStart+"\n")
 	return output, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -27,7 +28,10 @@ func (in *Installer) joinNodes(ctx context.Context) error {
 				return err
 			}
 		}
-		if _, err := in.run(ctx, h, "systemctl enable -q --now holdfast-satellite", nil); err != nil {
+		if err := in.mountImage(ctx, h); err != nil {
+			return err
+		}
+		if err := in.startDaemon(ctx, h, "holdfast-satellite"); err != nil {
 			return err
 		}
 		return in.awaitOnline(ctx, h)
@@ -35,10 +39,18 @@ func (in *Installer) joinNodes(ctx context.Context) error {
 }
 
 func (in *Installer) registerNode(ctx context.Context, h *host) error {
-	if _, err := in.api.Nodes.Get(ctx, h.name); !client.IsNotFound(err) {
+	node, err := in.api.Nodes.Get(ctx, h.name)
+	if i := slices.IndexFunc(node.NetInterfaces, isLocalInterface); i >= 0 && !in.Local {
+		// The cluster grows from one host, which the others must be able to reach.
+		reachable := node.NetInterfaces[i]
+		reachable.Address = h.address
+		_, err = in.api.Nodes.ModifyInterface(ctx, h.name, reachable.Name, reachable)
 		return err
 	}
-	_, err := in.api.Nodes.Create(ctx, v1.Node{
+	if !client.IsNotFound(err) {
+		return err
+	}
+	_, err = in.api.Nodes.Create(ctx, v1.Node{
 		Name: h.name, Type: "SATELLITE",
 		NetInterfaces: []v1.NetInterface{{
 			Name: "default", Address: h.address, IsActive: new(true),
@@ -46,6 +58,11 @@ func (in *Installer) registerNode(ctx context.Context, h *host) error {
 		}},
 	})
 	return err
+}
+
+// isLocalInterface reports whether an interface is the one that a local installation has created.
+func isLocalInterface(i v1.NetInterface) bool {
+	return i.Name == "default" && i.Address == localAddress
 }
 
 // deliverToken gives the satellite its join token before it starts, so that no other cluster can claim it.
@@ -62,7 +79,7 @@ func (in *Installer) deliverToken(ctx context.Context, h *host) error {
 	return err
 }
 
-// awaitOnline waits until the node is online and supports DRBD.
+// awaitOnline waits until the node is online. Unless it is alone, it must support DRBD.
 func (in *Installer) awaitOnline(ctx context.Context, h *host) error {
 	var node v1.Node
 	err := await(ctx, func() (err error) {
@@ -72,10 +89,12 @@ func (in *Installer) awaitOnline(ctx context.Context, h *host) error {
 		// Reconnecting skips the controller's backoff.
 		_, err = in.api.Nodes.Reconnect(ctx, h.name)
 		return errors.Join(fmt.Errorf("the node is %s; check that %s can reach %s on port %d, "+
-			"and look for errors there with 'journalctl -u holdfast-controller'",
-			node.ConnectionStatus, in.first().name, h.address, satellitePort), err)
+			"and look for errors there with %s",
+			node.ConnectionStatus, in.first().name, h.address, satellitePort, in.first().logCommand()), err)
 	})
-	if reasons := node.UnsupportedLayers[string(v1.LayerTypeDrbd)]; err == nil && len(reasons) > 0 {
+	reasons := node.UnsupportedLayers[string(v1.LayerTypeDrbd)]
+	h.hasDRBD = len(reasons) == 0
+	if err == nil && !h.hasDRBD && !in.Local {
 		return fmt.Errorf("DRBD does not work: %s", strings.Join(reasons, " "))
 	}
 	return err
@@ -84,6 +103,9 @@ func (in *Installer) awaitOnline(ctx context.Context, h *host) error {
 func (in *Installer) createStorage(ctx context.Context) error {
 	if err := in.onHosts(ctx, in.createPool); err != nil {
 		return err
+	}
+	if in.Local {
+		return in.configureDefaultGroup(ctx)
 	}
 	_, err := in.api.ResourceGroups.Get(ctx, resourceGroup)
 	if client.IsNotFound(err) {
@@ -115,7 +137,7 @@ func (in *Installer) createPool(ctx context.Context, h *host) error {
 		})
 		return err
 	}
-	if _, err := in.run(ctx, h, "install -d -m 700 "+filePoolDir, nil); err != nil {
+	if err := in.prepareFilePool(ctx, h); err != nil {
 		return err
 	}
 	_, err := in.api.StoragePools.Create(ctx, h.name, v1.StoragePool{

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
@@ -37,7 +38,15 @@ type host struct {
 	hasSystemd, hasLinstor bool
 	// hasPoolFiles means that filePoolDir is not empty.
 	hasPoolFiles bool
-	report       hostcheck.Report
+	// hasPoolMount means that filePoolDir is a mount point, and hasImage that poolImage exists.
+	hasPoolMount, hasImage bool
+	// hasReflinks and freeMiB describe the file system that holds, or would hold, filePoolDir.
+	hasReflinks                                            bool
+	freeMiB                                                int64
+	hasUnits, hasLoop, hasDeviceMapper, hasXFS, hasMkfsXFS bool
+	// hasDRBD is known once the node is online.
+	hasDRBD bool
+	report  hostcheck.Report
 }
 
 // probeScript prints facts about a host as KEY=VALUE lines.
@@ -61,7 +70,8 @@ s=/usr/share/linstor-server/bin
 for f in /usr/bin/linstor /usr/sbin/linstor-gateway $s/Satellite $s/Controller; do
 	if [ -f $f ] && [ ! -L $f ]; then echo linstor=yes; fi # Holdfast's own packages install symbolic links
 done
-if [ -d /run/systemd/system ]; then echo systemd=yes; fi`
+if [ -d /run/systemd/system ]; then echo systemd=yes; fi
+if systemctl cat holdfast-controller holdfast-satellite >/dev/null 2>&1; then echo units=yes; fi` + poolProbeScript
 
 // temporaryCheckScript runs 'check' with the satellite binary on its input, and removes the binary again. It
 // avoids /tmp, which is often mounted with noexec.
@@ -74,6 +84,9 @@ chmod +x "$d/holdfast-satellite"
 // probe collects the facts that need nothing but a shell.
 func (in *Installer) probe(ctx context.Context, h *host) error {
 	out, err := in.run(ctx, h, probeScript, nil)
+	if err != nil && in.Local {
+		return fmt.Errorf("cannot inspect it: %s", describe(err))
+	}
 	if exit, ok := errors.AsType[*hostio.ExitError](err); ok && exit.Result.ExitCode == sshFailed {
 		return fmt.Errorf("cannot log in (%s). Make '%s %s true' work without a prompt: install your key, and log "+
 			"in once to accept the host key", describe(err), strings.Join(in.Shell.SSH, " "), h.target)
@@ -92,25 +105,46 @@ func (in *Installer) probe(ctx context.Context, h *host) error {
 	h.hasDatabase, h.isMember = facts["database"] != "", facts["member"] != ""
 	h.hasSystemd, h.hasLinstor = facts["systemd"] != "", facts["linstor"] != ""
 	h.hasPoolFiles = facts["files"] != ""
+	h.hasPoolMount, h.hasImage, h.hasReflinks = facts["mounted"] != "", facts["image"] != "", facts["reflink"] != ""
+	h.hasUnits, h.hasLoop, h.hasDeviceMapper = facts["units"] != "", facts["loop"] != "", facts["dm"] != ""
+	h.hasXFS, h.hasMkfsXFS = facts["xfs"] != "", facts["mkfs"] != ""
+	h.freeMiB, _ = strconv.ParseInt(facts["free"], 10, 64) // unknown counts as full
+	if in.Local {
+		h.address = localAddress
+	}
 	return nil
 }
 
-// check runs 'node check' on a host, with the release's binary.
-func (in *Installer) check(ctx context.Context, h *host) error {
-	binary, err := in.release.satelliteBinary(h.machine)
-	if err != nil {
-		return err
+// check runs 'node check' on a host, with the release's binary unless the installation is local.
+func (in *Installer) check(ctx context.Context, h *host) (err error) {
+	script, binary := `holdfast-satellite check "$@"`, []byte(nil)
+	if !in.Local {
+		script = temporaryCheckScript
+		if binary, err = in.release.satelliteBinary(h.machine); err != nil {
+			return err
+		}
 	}
 	args := []string{"--json", fmt.Sprint("--controller=", h.isController)}
 	for _, device := range h.devices {
 		args = append(args, "--device="+device)
 	}
 	// The command also fails if a check fails, so its error matters only if there is no report.
-	out, err := in.run(ctx, h, temporaryCheckScript, binary, args...)
+	out, err := in.run(ctx, h, script, binary, args...)
 	if decodeErr := json.Unmarshal([]byte(out), &h.report); decodeErr != nil {
 		return fmt.Errorf("cannot run the checks: %s", describe(errors.Join(err, decodeErr)))
 	}
+	if in.Local {
+		h.report.Results = localResults(h.report.Results, len(h.devices) > 0)
+	}
 	return nil
+}
+
+// logCommand returns the quoted command that shows the logs of a host's daemons.
+func (h *host) logCommand() string {
+	if h.hasSystemd {
+		return `'journalctl -u "holdfast-*"'`
+	}
+	return "'tail /var/log/holdfast-*.log'"
 }
 
 // missingPackages returns the distribution's packages that the host needs.

@@ -59,6 +59,9 @@ func (in *Installer) install(ctx context.Context) error {
 				return err
 			}
 		}
+		if in.Local {
+			return nil
+		}
 		return in.installPackages(ctx, h)
 	})
 }
@@ -116,7 +119,7 @@ func (in *Installer) startControllers(ctx context.Context) error {
 	// Existing members are started together, because none becomes ready without a majority.
 	err := in.onHosts(ctx, func(ctx context.Context, h *host) (err error) {
 		if h == first || h.isMember {
-			_, err = in.run(ctx, h, startController, nil)
+			err = in.startDaemon(ctx, h, "holdfast-controller")
 		}
 		return err
 	})

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -13,6 +14,8 @@ import (
 type Options struct {
 	// Nodes lists the host names or IP addresses under which the remote shell reaches the hosts.
 	Nodes []string
+	// Local sets up this host alone, from the installed binaries and without a remote shell. Nodes is empty then.
+	Local bool
 	// Controllers is the number of controllers. They run on the first Nodes.
 	Controllers int
 	// Devices lists the disks for the storage pool, as PATH or NODE=PATH. A node with disks of its own does not
@@ -26,6 +29,15 @@ var deviceSyntax = regexp.MustCompile(`^/dev/[\w/.:+@-]+$`)
 
 // parseHosts validates the options and returns the hosts that they describe.
 func (o Options) parseHosts() ([]*host, error) {
+	if o.Local {
+		if err := o.checkLocal(); err != nil {
+			return nil, err
+		}
+		o.Nodes = []string{"localhost"}
+	}
+	if len(o.Nodes) == 0 {
+		return nil, errors.New("--nodes is missing; list the hosts, or set up only this host with --local")
+	}
 	for i, node := range o.Nodes {
 		if !remoteshell.IsHost(node) {
 			return nil, fmt.Errorf("--nodes: %q is not a host name or an IP address; separate hosts with commas, "+

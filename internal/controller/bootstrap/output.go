@@ -54,18 +54,15 @@ func (in *Installer) printFindings(byHost [][]string) {
 }
 
 func (in *Installer) printPlan() {
+	if in.Local {
+		in.printLocalPlan()
+		return
+	}
 	fmt.Fprintf(in.Out, "\nPlan for Holdfast %s:\n\n", in.Version)
 	w := tabwriter.NewWriter(in.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "  NODE\tADDRESS\tPACKAGES\tSTORAGE POOL %q\n", hostcheck.StoragePool)
 	for _, h := range in.hosts {
-		devices := strings.Join(h.devices, ", ")
-		pool := "format " + devices + " as an LVM thin pool"
-		switch {
-		case len(h.devices) == 0:
-			pool = "files in " + filePoolDir + " (for evaluation; use --device in production)"
-		case h.report.PoolExists:
-			pool = "keep the pool on " + devices
-		}
+		pool := in.describePool(h)
 		packages := strings.Join(append(h.packages(), h.missingPackages()...), ", ")
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", h.name, h.address, strings.ReplaceAll(packages, "holdfast-", ""), pool)
 	}
@@ -84,6 +81,10 @@ func (in *Installer) printPlan() {
 func (in *Installer) groupReplicas() int { return min(len(in.hosts), maxGroupReplicas) }
 
 func (in *Installer) printNextSteps() {
+	if in.Local {
+		in.printLocalNextSteps()
+		return
+	}
 	fmt.Fprintf(in.Out, `
 The cluster is ready. As root on %s:
 

@@ -16,8 +16,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-const inOtherCluster = "it already belongs to a cluster (%s); leave it out of --nodes, or remove it from that " +
-	"cluster first"
+// inOtherCluster describes a host that is taken, with the evidence.
+func (in *Installer) inOtherCluster(evidence string) string {
+	fix := "leave it out of --nodes"
+	if in.Local {
+		fix = "use that cluster, which 'holdfast status' shows"
+	}
+	return fmt.Sprintf("it already belongs to a cluster (%s); %s, or remove it from that cluster first", evidence, fix)
+}
 
 // existingCluster is what an earlier run has created. It is empty if there was none, or if its controller is
 // not running.
@@ -96,7 +102,10 @@ func (in *Installer) recheck(ctx context.Context) error {
 // problemsOf returns the reasons, other than failed checks, for which a host cannot be installed. Membership
 // can be evaluated only if the first host has been inspected.
 func (in *Installer) problemsOf(h *host, existing existingCluster, firstIsKnown bool) []string {
-	problems := []string{in.systemProblem(h), in.identityProblem(h, existing), poolProblem(h, existing)}
+	problems := []string{in.systemProblem(h), in.identityProblem(h, existing), in.imageProblem(h)}
+	if !in.Local || len(h.devices) > 0 { // without --device, a local installation starts whichever pool it has
+		problems = append(problems, poolProblem(h, existing))
+	}
 	if firstIsKnown {
 		problems = append(problems, cmp.Or(in.controllerProblem(h), in.satelliteProblem(h, existing)))
 	}
@@ -105,6 +114,8 @@ func (in *Installer) problemsOf(h *host, existing existingCluster, firstIsKnown 
 
 func (in *Installer) systemProblem(h *host) string {
 	switch {
+	case in.Local:
+		return localProblem(h)
 	case h.report.Family == "":
 		return "the distribution is not supported; use Debian, Ubuntu, RHEL, SUSE or a derivative"
 	case !h.hasSystemd:
@@ -127,6 +138,9 @@ func (in *Installer) identityProblem(h *host, existing existingCluster) string {
 	if err := name.CheckNode(h.name); err != nil {
 		return fmt.Sprintf("its host name cannot be a node name (%s); %s", err.Cause, rename)
 	}
+	if in.Local {
+		return ""
+	}
 	address, err := netip.ParseAddr(h.address)
 	if err != nil || address.IsLoopback() || address.Zone() != "" {
 		return fmt.Sprintf("ssh arrived at the address %q, which other nodes cannot use; put the host's IP "+
@@ -140,7 +154,9 @@ func (in *Installer) identityProblem(h *host, existing existingCluster) string {
 			return fmt.Sprintf("it has the same host name (%s) as %s; %s", h.name, other.target, rename)
 		}
 	}
-	hasAddress := func(i v1.NetInterface) bool { return i.Address == h.address }
+	hasAddress := func(i v1.NetInterface) bool {
+		return i.Address == h.address || (h == in.first() && isLocalInterface(i))
+	}
 	for _, n := range existing.nodes {
 		if strings.EqualFold(n.Name, h.name) && !slices.ContainsFunc(n.NetInterfaces, hasAddress) {
 			return fmt.Sprintf("the cluster already has a node %s with another address; use that address in "+
@@ -157,6 +173,9 @@ func (in *Installer) controllerProblem(h *host) string {
 	switch {
 	case h.hasLinstor:
 		return "LINSTOR is installed; migrate that cluster with 'holdfast adopt', or remove its packages"
+	case in.Local && h.marker != "" && firstName != h.name:
+		return fmt.Sprintf("it belongs to the cluster that was installed on %[1]s; run the command there or, if this "+
+			"host has been renamed, restore its name with 'hostname %[1]s'", firstName)
 	case h.marker != "" && (h.marker != first.marker || firstName != first.name):
 		return fmt.Sprintf("it belongs to the cluster that was installed with %[1]s as its first host; list %[1]s "+
 			"first in --nodes, with that host name, or remove the host from that cluster and delete %[2]s",
@@ -164,7 +183,7 @@ func (in *Installer) controllerProblem(h *host) string {
 	case !h.hasDatabase:
 		return ""
 	case h.marker == "", h != first && !h.isMember:
-		return fmt.Sprintf(inOtherCluster, "it has a controller's database")
+		return in.inOtherCluster("it has a controller's database")
 	case !h.isController:
 		return "it runs a controller; use the same --controllers and the same order of --nodes as before"
 	}
@@ -184,11 +203,11 @@ func (in *Installer) satelliteProblem(h *host, existing existingCluster) string 
 	case r.Cluster != "" && isOurs(r.Cluster):
 		return ""
 	case r.Cluster != "":
-		return fmt.Sprintf(inOtherCluster, "its satellite has joined "+r.Cluster)
+		return in.inOtherCluster("its satellite has joined " + r.Cluster)
 	case r.InvitedBy != "" && !isOurs(r.InvitedBy):
-		return fmt.Sprintf(inOtherCluster, "its satellite has a join token of "+r.InvitedBy)
+		return in.inOtherCluster("its satellite has a join token of " + r.InvitedBy)
 	case r.Resources > 0:
-		return fmt.Sprintf(inOtherCluster, "its satellite has resources")
+		return in.inOtherCluster("its satellite has resources")
 	case r.HasCustomLink:
 		return "its linstor_satellite.toml sets netcom.port, netcom.type or netcom.plain; remove these settings, " +
 			"or add the node manually"

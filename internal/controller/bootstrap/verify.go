@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
@@ -61,8 +62,10 @@ func (in *Installer) verifyOn(ctx context.Context, hosts []*host) error {
 		// Opening the device fails while udev on the writer is still probing it.
 		var got string
 		err := await(ctx, func() (err error) {
-			if _, err := in.run(ctx, h, peersScript, nil, in.testVolume(), fmt.Sprint(len(hosts)-1)); err != nil {
-				return err
+			if len(hosts) > 1 {
+				if _, err := in.run(ctx, h, peersScript, nil, in.testVolume(), fmt.Sprint(len(hosts)-1)); err != nil {
+					return err
+				}
 			}
 			got, err = in.run(ctx, h, readScript, nil, device)
 			return err
@@ -78,13 +81,17 @@ func (in *Installer) verifyOn(ctx context.Context, hosts []*host) error {
 	return in.deleteTestVolume(ctx)
 }
 
-// createTestVolume returns the path of the volume's DRBD device once all replicas are UpToDate.
+// createTestVolume returns the path of the volume's device once all replicas are UpToDate.
 func (in *Installer) createTestVolume(ctx context.Context, hosts []*host) (device string, err error) {
 	var names []string
 	for _, h := range hosts {
 		names = append(names, h.name)
 	}
-	_, err = in.api.ResourceGroups.Spawn(ctx, resourceGroup, v1.ResourceGroupSpawn{
+	group := resourceGroup
+	if in.Local {
+		group = model.DefaultGroup
+	}
+	_, err = in.api.ResourceGroups.Spawn(ctx, group, v1.ResourceGroupSpawn{
 		ResourceDefinitionName: in.testVolume(), VolumeSizes: []int64{testVolumeKiB},
 		SelectFilter:            &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(len(hosts))), NodeNameList: names},
 		ResourceDefinitionProps: map[string]string{prop.KeyTrashRetention: "0"},
@@ -98,14 +105,14 @@ func (in *Installer) createTestVolume(ctx context.Context, hosts []*host) (devic
 			return err
 		}
 		for _, name := range names {
-			if device = upToDateDevice(replicas, name); device == "" {
+			if device = in.upToDateDevice(replicas, name); device == "" {
 				return fmt.Errorf("the replica on %s is not UpToDate; check that the TCP ports 7000 to 7999 are open "+
 					"between all nodes, and see 'holdfast explain resource %s'", name, in.testVolume())
 			}
 		}
 		return nil
 	})
-	if err == nil && !strings.HasPrefix(device, "/dev/drbd") {
+	if err == nil && !in.Local && !strings.HasPrefix(device, "/dev/drbd") {
 		err = fmt.Errorf("the test volume has the device %s instead of a DRBD device; check the layers of the "+
 			"resource group %s", device, resourceGroup)
 	}
@@ -113,12 +120,12 @@ func (in *Installer) createTestVolume(ctx context.Context, hosts []*host) (devic
 }
 
 // upToDateDevice returns the device of a node's replica, or "" if that is missing or not UpToDate.
-func upToDateDevice(replicas []v1.ResourceWithVolumes, node string) string {
+func (in *Installer) upToDateDevice(replicas []v1.ResourceWithVolumes, node string) string {
 	for _, r := range replicas {
 		if !strings.EqualFold(r.NodeName, node) || len(r.Volumes) == 0 {
 			continue
 		}
-		if v := r.Volumes[0]; v.State != nil && v.State.DiskState == "UpToDate" {
+		if v := r.Volumes[0]; in.withoutDRBD || (v.State != nil && v.State.DiskState == "UpToDate") {
 			return v.DevicePath
 		}
 	}

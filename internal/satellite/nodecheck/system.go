@@ -40,7 +40,7 @@ func (c *checker) checkPorts(ctx context.Context, ports []int) {
 		case out == "":
 			c.pass(check, "free")
 		case strings.HasPrefix(owner, "holdfast-"):
-			c.pass(check, "used by Holdfast")
+			c.pass(check, hostcheck.UsedByHoldfast)
 		default:
 			c.add(check, hostcheck.Failed, "It is used by "+owner+".",
 				"Stop that process. If it is LINSTOR, migrate the cluster with 'holdfast adopt'.")

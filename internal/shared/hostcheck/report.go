@@ -14,6 +14,9 @@ const (
 	StoragePool = "data"
 )
 
+// UsedByHoldfast is the message of a port on which one of Holdfast's daemons listens.
+const UsedByHoldfast = "used by Holdfast"
+
 // Status is the outcome of one check.
 type Status string
 
