@@ -50,6 +50,8 @@ type EffectResult struct {
 	// FreezeError is the reason why a mounted file system could not be frozen. It is empty if no freeze
 	// failed.
 	FreezeError string
+	// CopiedInUse means that a volume was in use while its pool copied it, which rules out a freeze.
+	CopiedInUse bool
 }
 
 // Start stores a new operation. The caller sets its ID, kind, resources and subject.

@@ -16,6 +16,8 @@ type Freezer interface {
 	// Freeze freezes a file system for at most limit. It returns a nil thaw if there is nothing to freeze.
 	// The thaw function may be called more than once.
 	Freeze(ctx context.Context, device string, limit time.Duration) (thaw func(context.Context) error, err error)
+	// Sync writes the cached data of the file system on a device, if one is mounted, without blocking its writers.
+	Sync(ctx context.Context, device string) error
 	// Inspect reports whether a device has a mounted file system that can be frozen, and whether a snapshot of the
 	// device freezes it anyway.
 	Inspect(device string) (isMounted, freezesItself bool)
@@ -42,7 +44,7 @@ func (sn *snapshotter) freezeGroup(
 		return out, groupExpiredError()
 	}
 	// A freeze writes to the device, which would invalidate the full copies that the prepare phase has
-	// already made.
+	// already made. That phase has synced the file systems instead.
 	if sn.agent.cfg.Freezer == nil || len(g.copySources) > 0 {
 		return out, nil
 	}

@@ -38,6 +38,9 @@ func splitFullCopies(steps []plannedStep) (fullCopies, rest []plannedStep) {
 func (sn *snapshotter) runFullCopies(
 	ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep,
 ) error {
+	if err := sn.syncFileSystems(ctx, resource); err != nil {
+		return err
+	}
 	for _, st := range steps {
 		if st.CopySource != "" {
 			n, err := sn.writeCounters(ctx, st.CopySource)
@@ -48,6 +51,24 @@ func (sn *snapshotter) runFullCopies(
 		}
 		if err := provider.Execute(ctx, sn.agent.cfg.Host, st.Step); err != nil {
 			return stepError(resource, st, err)
+		}
+	}
+	return nil
+}
+
+// syncFileSystems writes the cached data of a resource's mounted file systems, which a copy would otherwise miss.
+func (sn *snapshotter) syncFileSystems(ctx context.Context, resource string) error {
+	if sn.agent.cfg.Freezer == nil {
+		return nil
+	}
+	for _, v := range sn.agent.outbox.volumesOf(resource) {
+		if v.DevicePath == "" {
+			continue
+		}
+		if err := sn.agent.cfg.Freezer.Sync(ctx, v.DevicePath); err != nil {
+			return apierror.New(v1.FailInUse, "The snapshot was not taken.").
+				Because("the cached data of %s cannot be written: %v", v.DevicePath, err).
+				Fix("Unmount the volume and run the command again.")
 		}
 	}
 	return nil

@@ -59,6 +59,23 @@ func (f Freezer) Freeze(
 	}
 }
 
+// Sync writes the cached data of the file system on a block device, if one is mounted. It needs no helper, because
+// it leaves nothing to undo. If ctx ends first, the kernel continues.
+func (Freezer) Sync(ctx context.Context, device string) error {
+	name, err := kernelName(device)
+	if err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	go func() { done <- syncFileSystem(name) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // Inspect reports whether a device has a mounted ext4 or XFS file system, and whether LVM freezes it for a snapshot.
 func (Freezer) Inspect(device string) (isMounted, freezesItself bool) {
 	name, err := kernelName(device)

@@ -97,6 +97,15 @@ func TestFreezeWritesCachedData(t *testing.T) {
 	}
 }
 
+func TestSyncWritesCachedData(t *testing.T) {
+	m := mount(t, "ext4", "rw")
+	err := os.WriteFile(filepath.Join(m.dir, "file"), []byte("never synced"), 0o600)
+	if err := errors.Join(err, Freezer{}.Sync(t.Context(), m.device)); err != nil {
+		t.Fatal(err)
+	}
+	m.run("grep", "-q", "-m1", "never synced", m.image)
+}
+
 func TestFreezeSkipsReadOnlyAndFrozen(t *testing.T) {
 	for name, prepare := range map[string]func(t *testing.T) testFS{
 		"read-only": func(t *testing.T) testFS { return mount(t, "ext4", "ro") },

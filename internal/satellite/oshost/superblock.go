@@ -87,6 +87,15 @@ func (s *superblock) close() {
 	_, _ = unix.Close(s.root), unix.Close(s.mount) // nothing was written through them
 }
 
+func syncFileSystem(name string) error {
+	s, err := openFileSystem(name)
+	if s == nil {
+		return err
+	}
+	defer s.close()
+	return unix.Syncfs(s.root)
+}
+
 // freezeUntil keeps the file system frozen until ctx ends. The record file exists for as long as the file
 // system may be frozen. onFrozen is called once the freeze has succeeded.
 func (s *superblock) freezeUntil(ctx context.Context, record string, onFrozen func()) error {

@@ -43,9 +43,47 @@ func (f *cachingFileSystem) Freeze(
 	return func(context.Context) error { return write("thawed", false) }, write("cached", true)
 }
 
+func (f *cachingFileSystem) Sync(_ context.Context, device string) error {
+	if f.failure != nil {
+		return f.failure
+	}
+	return f.c.Node("n1").Machine.WriteContent(device, simhost.KeyUserData, "cached")
+}
+
 func (*cachingFileSystem) Inspect(string) (bool, bool) { return true, false }
 
 func (*cachingFileSystem) ThawAbandoned() error { return nil }
+
+// TestFullCopySyncsFirst mounts a volume without DRBD, which the controller learns only with the next scan.
+func TestFullCopySyncsFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		files := &cachingFileSystem{c: c}
+		c.Freezer = files
+		c.StartWithDRBD(1)
+		defer c.Close()
+		c.Node("n1").Machine.MountFS("/pool", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+		time.Sleep(10 * time.Minute) // simulated time
+		c.DefineResource("aa", nil)
+		replica := clustertest.ReplicaRequest("n1", "pool")
+		replica.LayerList = []v1.LayerType{v1.LayerTypeStorage}
+		c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{replica})
+		const path = "/v1/resource-definitions/aa/snapshots"
+		files.failure = errors.New("I/O error")
+		c.ExpectRejected("POST", path, v1.Snapshot{Name: "s0"}, "cannot be written: I/O error")
+		files.failure = nil
+
+		device := cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources")[0].Volumes[0].DevicePath
+		if err := c.Node("n1").Machine.Mount(device, "/mnt"); err != nil {
+			t.Fatal(err)
+		}
+		_, response := c.Call("POST", path, v1.Snapshot{Name: "s1"})
+		if data := c.SnapshotData("n1", "aa", "s1"); data != "cached" ||
+			!strings.Contains(string(response), "synced but not frozen") {
+			t.Errorf("the snapshot holds %q after the response %s", data, response)
+		}
+	})
+}
 
 func TestSnapshotFreezesFileSystems(t *testing.T) {
 	for name, tt := range map[string]struct {

@@ -98,6 +98,7 @@ func (t *Taker) Take(ctx context.Context, group string) (out operation.EffectRes
 		prepared = phaseResult{} // any instant will do, so no hook runs and no file system is frozen
 	}
 	out.InUse, out.NotAtomic = prepared.inUse, nonAtomicResources(w, group, prepared.unsuspendable)
+	out.CopiedInUse = len(prepared.inUse) > 0 && needsFullCopy(w, group)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), groupTimeout+3*hookTimeout(w, group))
 	defer cancel()
 	defer t.startHeartbeat(ctx, group, nodes)()

@@ -86,6 +86,16 @@ func AbortGroup(tx *model.Tx, op *model.Operation) {
 // in time.
 func consistencyRC(result *operation.EffectResult) v1.ApiCallRc {
 	rc := v1.ApiCallRc{RetCode: v1.Created, Message: "All volumes were snapshotted at the same point in time."}
+	if result.CopiedInUse {
+		rc = v1.ApiCallRc{
+			RetCode: v1.MaskWarn,
+			Message: "The snapshot is only crash-consistent: a mounted ext4 or XFS file system was synced but not " +
+				"frozen, and what applications had not written yet is missing.",
+			Cause: "The volume is in use, and its pool has no reflinks, so the snapshot is a full copy.",
+			Correction: "Unmount the volume before a snapshot, or store it on btrfs, on XFS with reflink=1, " +
+				"or in a pool of another kind.",
+		}
+	}
 	if result.FreezeError != "" {
 		rc = v1.ApiCallRc{
 			RetCode: v1.MaskWarn,
