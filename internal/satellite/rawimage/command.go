@@ -36,7 +36,11 @@ func Main(st daemon.Streams, command string, args []string, load func([]string) 
 	if flags.Parse(args) != nil {
 		return daemon.ExitUsage
 	}
-	if err := checkIdentity(*node, load); err != nil {
+	s, err := load(nil)
+	if err == nil {
+		err = identity.CheckHost(s.StateDir, *node)
+	}
+	if err != nil {
 		return daemon.Fail(st.Err, 1, "Error", err)
 	}
 	const clearLine = "\r\x1b[K"
@@ -59,7 +63,7 @@ func Main(st daemon.Streams, command string, args []string, load func([]string) 
 	if command == ImportCommand {
 		run = job.Import
 	}
-	err := run(ctx)
+	err = run(ctx)
 	if *showProgress {
 		fmt.Fprint(st.Err, clearLine)
 	}
@@ -68,25 +72,4 @@ func Main(st daemon.Streams, command string, args []string, load func([]string) 
 			"the command was interrupted", 1)))
 	}
 	return daemon.ExitOK
-}
-
-// checkIdentity ensures that a device path refers to this host. A host in another cluster may have the same
-// name, and another volume at the same path. A satellite without TLS has no identity.
-func checkIdentity(want string, load func([]string) (*config.Satellite, error)) error {
-	s, err := load(nil)
-	if err != nil || want == "" {
-		return err
-	}
-	status, err := identity.ReadStatus(s.StateDir)
-	switch {
-	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w; run the command as root", err)
-	case err == nil && status.Identity == "":
-		return fmt.Errorf("%s is not the state directory of this host's satellite; "+
-			"set HOLDFAST_SATELLITE_STATE_DIRECTORY", s.StateDir)
-	case err == nil && status.Identity != want:
-		return errors.New("the cluster's node with this host name is another host; " +
-			"check that the command uses this host's controller")
-	}
-	return err
 }

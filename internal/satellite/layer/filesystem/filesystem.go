@@ -51,39 +51,12 @@ func Probe(ctx context.Context, h hostio.Host, v *link.Volume, top layer.Device)
 	st := &State{UID: -1, GID: -1}
 	var err error
 	if top.Present {
-		if st.Signature, err = probeSignature(ctx, h, top.Path); err != nil || st.Signature != "" {
+		if st.Signature, err = layer.ProbeSignature(ctx, h, top.Path); err != nil || st.Signature != "" {
 			return st, err
 		}
 	}
 	st.UID, st.GID, err = resolveOwner(ctx, h, v.Props[KeyUser], v.Props[KeyGroup])
 	return st, err
-}
-
-// probeSignature returns the signature that blkid finds on a device. If blkid cannot read the device,
-// probeSignature returns an error, although the exit code is the same as for an empty device.
-func probeSignature(ctx context.Context, h hostio.Host, path string) (string, error) {
-	c := hostio.Command("blkid", "-p", "-o", "export", path)
-	r, err := h.Run(ctx, c)
-	if err != nil {
-		return "", fmt.Errorf("cannot probe %s for a file system: %w", path, err)
-	}
-	const exitNoSignature, exitAmbiguous = 2, 8
-	switch {
-	case r.ExitCode == exitNoSignature && len(r.Stdout) == 0 && len(r.Stderr) == 0:
-		return "", nil
-	case r.ExitCode == exitAmbiguous:
-		return "several signatures", nil
-	case r.ExitCode != 0:
-		return "", fmt.Errorf("cannot probe %s for a file system: %w", path, &hostio.ExitError{Cmd: c, Result: r})
-	}
-	for l := range strings.Lines(string(r.Stdout)) {
-		for _, key := range []string{"TYPE=", "PTTYPE="} {
-			if t, ok := strings.CutPrefix(strings.TrimSpace(l), key); ok {
-				return t, nil
-			}
-		}
-	}
-	return "a signature without a name", nil
 }
 
 // resolveOwner resolves the user and group names, because mkfs takes numeric IDs.
