@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 	"github.com/holdfast-storage/holdfast/internal/satellite/drbdcompat"
+	"github.com/holdfast-storage/holdfast/internal/satellite/mounts"
 	"github.com/holdfast-storage/holdfast/internal/satellite/nodecheck"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost/logged"
@@ -62,6 +63,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return nodecheck.Main(st, rest, load), true
 	case command == rawimage.ImportCommand, command == rawimage.ExportCommand:
 		return rawimage.Main(st, command, rest, load), true
+	case command == mounts.CheckCommand, command == mounts.MountCommand, command == mounts.UnmountCommand:
+		return mounts.Main(st, command, rest, load), true
 	case command == shadowCommand:
 		return runShadow(st, rest), true
 	case command == spdkrpc.Name:
@@ -152,6 +155,15 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 	}
 	if s.WriteToken {
 		cfg.TokenFile = client.TokenFile
+	}
+	// A second satellite on the host, as in the demo, must not remove the links of the first.
+	if s.StateDir == config.DefaultSatellite().StateDir {
+		cfg.SetLinks = mounts.Links(mounts.LinkDir).Set
+	}
+	if table, err := mounts.NewTable(s.StateDir, cfg.Host); err != nil {
+		log.Warn("volumes are not mounted at boot", "err", err)
+	} else {
+		cfg.Mounts = &table
 	}
 	if !s.IsSSL() {
 		return cfg, nil

@@ -144,7 +144,7 @@ func localNode(ctx context.Context, c *cli.Call, api *client.Client) (v1.Node, e
 	i := slices.IndexFunc(nodes, func(n v1.Node) bool { return cli.SameName(n.Props["NodeUname"], name) })
 	if i < 0 {
 		return v1.Node{}, cli.Exitf(cli.ExitAPI, "Error: This host (%s) is not a node of the cluster. "+
-			"Run the command on a node; over ssh, use - for the file.", name)
+			"Run the command on a node; to copy an image over ssh, use - for the file.", name)
 	}
 	if nodes[i].ConnectionStatus != "ONLINE" {
 		return v1.Node{}, cli.Exitf(cli.ExitAPI, "Error: The satellite on this host is not online. "+

@@ -15,7 +15,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name: "volume", Aliases: []string{"v"}, Short: "Manages volumes.",
 		Sub: []*cli.Command{create(), list(), showCommand(), resize(), set(), move(), clone(), remove(), undelete(),
-			listProperties(), setProperty(),
+			mountCommand(), unmountCommand(), listProperties(), setProperty(),
 			imageCommand("import", "Writes a raw image to a volume. Run it on a node that has the resource.",
 				"raw image, or - for standard input", "overwrite the volume even if its first MiB contains data"),
 			imageCommand("export", "Writes a volume to a raw image. Run it on a node that has the resource.",

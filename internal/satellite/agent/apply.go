@@ -206,6 +206,7 @@ func (a *Agent) forget(name string) {
 	it.digest.stop()
 	it.copies, it.offers, it.digest = nil, nil, nil
 	a.outbox.forgetResource(name)
+	a.setLinks(name, nil)
 	if it.running {
 		// Keep the item until its pass has ended, so that no other worker starts on a resource with the same
 		// name.

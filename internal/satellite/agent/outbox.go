@@ -206,6 +206,13 @@ func (o *outbox) volumesOf(resource string) []link.VolumeReport {
 	return o.resources[resource].Volumes
 }
 
+func (o *outbox) reportOf(resource string) (link.ResourceReport, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r, ok := o.resources[resource]
+	return r, ok
+}
+
 // LatestReports returns the last report of each resource, without waiting for the reconciler.
 func (a *Agent) LatestReports() []link.ResourceReport {
 	a.outbox.mu.Lock()

@@ -31,6 +31,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/identity"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/mounts"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/targetfile"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
@@ -41,6 +42,9 @@ import (
 
 // attachTimeout limits how long startup waits for the devices of the previous run.
 const attachTimeout = 2 * time.Minute
+
+// mountTimeout limits how long startup then waits for mounts. The sum is below the start timeout of the service.
+const mountTimeout = 30 * time.Second
 
 // Config configures a satellite.
 type Config struct {
@@ -76,6 +80,10 @@ type Config struct {
 	StartWatchdog func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
 	// Freezer freezes mounted file systems for snapshots. It is nil on a simulated host.
 	Freezer agent.Freezer
+	// Mounts holds the volumes that are mounted at boot. It is nil on a simulated host.
+	Mounts *mounts.Table
+	// SetLinks maintains the links to devices; see agent.Config.
+	SetLinks func(resource string, devices map[int]string) error
 	// Layers lists the layers that the agent manages. If it is nil, all layers are used.
 	Layers []layer.Layer
 	// Handlers lists the executables that DRBD may run in addition to those of drbd-utils.
@@ -107,6 +115,7 @@ func Run(ctx context.Context, cfg Config) error {
 		AttachOnly:    true,
 		StartWatchdog: cfg.StartWatchdog,
 		Freezer:       cfg.Freezer,
+		SetLinks:      cfg.SetLinks,
 		HookDir:       agent.DefaultHookDir,
 		Disks:         cfg.Disks,
 		OpenRemote:    openRemote,
@@ -135,6 +144,7 @@ func Run(ctx context.Context, cfg Config) error {
 	g.Go(func() error { cache.run(gctx); return nil })
 	g.Go(func() error {
 		cache.bringUp(gctx)
+		startMounts(gctx, g, cfg, ag)
 		if cfg.OnReady != nil {
 			cfg.OnReady(l.Addr().String())
 		}
@@ -158,6 +168,22 @@ func Run(ctx context.Context, cfg Config) error {
 		return srv.Close()
 	})
 	return g.Wait()
+}
+
+// startMounts maintains the mounts in the background. It returns once the volumes that are ready have
+// been mounted, so that services that start after the satellite find them.
+func startMounts(ctx context.Context, g *errgroup.Group, cfg Config, ag *agent.Agent) {
+	if cfg.Mounts == nil {
+		return
+	}
+	started := make(chan struct{})
+	keeper := &mounts.Keeper{Table: *cfg.Mounts, Volumes: ag, Log: cfg.Log}
+	g.Go(func() error { keeper.Run(ctx, func() { close(started) }); return nil })
+	select {
+	case <-started:
+	case <-time.After(mountTimeout):
+		cfg.Log.Warn("not all volumes are mounted yet; continuing startup")
+	}
 }
 
 // openRemote opens an S3 bucket, or the streams that a node of another cluster offers or sends.
