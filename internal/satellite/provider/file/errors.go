@@ -44,7 +44,8 @@ func notMountedError(p provider.Pool, dir, found string) error {
 		p.Name).
 		Because("%s is on the file system at %s instead of the file system that should be mounted at %s",
 			dir, found, expected).
-		Fix("Mount it (mount %s). To use the current file system for the pool instead, "+
+		Fix("Mount it (mount %s), or repeat 'holdfast cluster init --local' if that has created the pool. "+
+			"To use the current file system for the pool instead, "+
 			"delete the pool's property '%s'.", expected, provider.KeyIdentity)
 }
 
