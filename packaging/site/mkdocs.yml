@@ -47,6 +47,7 @@ nav:
   - Overview: index.md
   - Tutorials:
       - tutorials/demo.md
+      - tutorials/one-host.md
       - tutorials/first-cluster.md
       - tutorials/kubernetes.md
   - Concepts:
@@ -85,6 +86,7 @@ nav:
   - How-to guides:
       - howto/volumes.md
       - howto/replicated-volumes.md
+      - howto/mount.md
       - howto/zones.md
       - howto/split-brain.md
       - howto/snapshots.md

@@ -1,0 +1,68 @@
+package scenario
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+const oneHostPage = "../../docs/tutorials/one-host.md"
+
+const (
+	// mountNeighbors leaves a mounted volume that has grown, and an entry whose name now belongs to another volume.
+	mountNeighbors = `spawn() { holdfast resource-group spawn-resources DfltRscGrp "$1" 64M; }
+spawn grown; holdfast volume mount grown /srv/grown; holdfast volume-definition set-size grown 0 160M
+timeout 120 sh -c 'until [ "$(df --output=size -BM /srv/grown | tr -dc 0-9)" -gt 100 ]; do sleep 1; done'
+spawn reused; holdfast volume mount reused /srv/reused; umount /srv/reused
+timeout 120 sh -c 'until holdfast resource-definition delete reused; do sleep 1; done'
+spawn reused; mkfs.ext4 -q /dev/holdfast/reused/0; sync`
+	mountedAgain = `grep -qx 'written on n1' /srv/files/hello; mountpoint /srv/grown
+test "$(findmnt -no FSTYPE /var/lib/holdfast-pool)" = xfs; systemctl is-active holdfast-controller holdfast-satellite`
+	// removeNeighbors also restores the ssh server, which the reboot has stopped.
+	removeNeighbors = `if mountpoint -q /srv/reused; then echo "another volume was mounted" >&2; exit 1; fi
+holdfast cluster init --local
+for v in grown reused; do holdfast volume unmount $v; holdfast resource-definition delete $v; done
+mkdir -p /run/sshd; systemd-run -q /usr/sbin/sshd -D -f /dev/null -h /root/.ssh/id_ed25519`
+)
+
+// oneHost follows the tutorial for one host, with a loss of power before the cluster grows to three.
+func oneHost(ctx context.Context, t *testing.T, l *vm.Lab) {
+	prepareHosts(ctx, t, l)
+	n := l.Node(1)
+	mustShell(ctx, t, n, "dpkg -i /root/release/holdfast-{client,satellite,controller}_*.deb")
+	page, err := os.ReadFile(oneHostPage)
+	noError(t, err)
+	steps, _, _ := strings.Cut(string(page), "### Volumes without DRBD")
+	var out string
+	for _, step := range tutorialStep.FindAllStringSubmatch(steps, -1) {
+		command := step[1]
+		if strings.HasPrefix(command, "apt-get") {
+			continue
+		}
+		if strings.Contains(command, "--nodes") {
+			rebootOneHost(ctx, t, cluster{lab: l})
+		}
+		out, err = n.RunInput(ctx, "y\n", "bash", "-ec", "cd /root/release; "+command)
+		t.Logf("$ %s\n%s", command, out)
+		noError(t, err)
+	}
+	if strings.TrimSpace(out) != "written on n1" {
+		t.Errorf("the tutorial's last command printed %q", out)
+	}
+}
+
+func rebootOneHost(ctx context.Context, t *testing.T, c cluster) {
+	t.Helper()
+	n := c.lab.Node(1)
+	t.Log(mustShell(ctx, t, n, mountNeighbors))
+	n.PowerOff()
+	noError(t, n.PowerOn(ctx))
+	c.await(ctx, t, "the mounts after the boot", func() (bool, string) {
+		out, err := n.Run(ctx, "bash", "-ec", mountedAgain)
+		return err == nil, out
+	})
+	t.Log(mustShell(ctx, t, n, removeNeighbors))
+}
