@@ -5,16 +5,13 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/platform/certs"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
@@ -156,29 +153,7 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 	if s.WriteToken {
 		cfg.TokenFile = client.TokenFile
 	}
-	// A second satellite on the host, as in the demo, must not remove the links of the first.
-	if s.StateDir == config.DefaultSatellite().StateDir {
-		cfg.SetLinks = mounts.Links(mounts.LinkDir).Set
-	}
-	if table, err := mounts.NewTable(s.StateDir, cfg.Host); err != nil {
-		log.Warn("volumes are not mounted at boot", "err", err)
-	} else {
-		cfg.Mounts = &table
-	}
-	if !s.IsSSL() {
-		return cfg, nil
-	}
-	minVersion := uint16(tls.VersionTLS12)
-	if strings.EqualFold(s.MinTLSVersion, "TLSv1.3") {
-		minVersion = tls.VersionTLS13
-	}
-	var err error
-	var source certs.Source = certs.Files(s.PEM)
-	if !s.PEM.IsSet() {
-		source = certs.Keystores(s.Keystores)
-	}
-	if cfg.UserTLS, err = certs.ServerConfig(source, minVersion, log); err != nil {
-		return cfg, fmt.Errorf("[netcom]: %w", err)
-	}
-	return cfg, nil
+	cfg.EnableMounts()
+	err := cfg.LoadUserTLS(s)
+	return cfg, err
 }

@@ -20,7 +20,7 @@ func initialize() *cli.Command {
 		Short: "Sets up this host (--local) or installs several hosts over ssh (--nodes), with a storage pool and a " +
 			"resource group, and verifies them with a test volume. Run it again to resume, or to add hosts. " +
 			"--dry-run stops after the plan.",
-		Local: true,
+		Local: true, Streams: true,
 		Args: func(s *args.Spec) {
 			s.Flag("--local", "make this host a cluster of one node; needs root, but not ssh, DRBD or systemd")
 			s.Opt("--nodes", "comma-separated host names or IP addresses, on the network for replication")

@@ -19,12 +19,12 @@ const propAttached = "Aux/holdfast/attached-for-mount"
 
 func mountArgs(s *args.Spec) {
 	s.Opt("--volume-number", "volume of a resource that has several").Range(0, 65534).WithDefault("0")
-	s.Pos("resource_name", "name of the volume")
+	s.Pos("resource_name", nameHelp).Metavar("volume")
 }
 
 func mountCommand() *cli.Command {
 	return &cli.Command{
-		Name: "mount",
+		Name: "mount", Native: true, Streams: true,
 		Short: "Mounts a volume on this host, now and at every boot. A volume that contains only zeros is " +
 			"formatted with ext4 first.",
 		Args: func(s *args.Spec) {
@@ -43,7 +43,7 @@ func mountCommand() *cli.Command {
 
 func unmountCommand() *cli.Command {
 	return &cli.Command{
-		Name: "unmount", Aliases: []string{"umount"},
+		Name: "unmount", Aliases: []string{"umount"}, Native: true, Streams: true,
 		Short: "Unmounts a volume on this host, and no longer mounts it at boot.",
 		Args:  mountArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -67,10 +67,11 @@ type mounter struct {
 
 func newMounter(c *cli.Call) (*mounter, error) {
 	if c.Globals.Curl || c.Globals.MachineReadable {
-		return nil, cli.Usagef("Error: Mounting and unmounting support neither --curl nor JSON; nothing was done")
+		return nil, cli.Usagef("Error: Mounting and unmounting support neither --curl nor -m; nothing was done")
 	}
 	api, err := c.API()
-	return &mounter{Call: c, api: api, name: c.Args.Str("resource_name"), number: int32(c.Args.Int("volume_number"))}, err
+	name, number := c.Args.Str("resource_name"), int32(c.Args.Int("volume_number"))
+	return &mounter{Call: c, api: api, name: name, number: number}, err
 }
 
 func (m *mounter) satellite(ctx context.Context, command string, options ...string) error {
@@ -267,8 +268,8 @@ func (m *mounter) unmount(ctx context.Context) error {
 	return nil
 }
 
-// awaitUse gives the controller time to learn of a change, so that the next command is judged correctly. The change
-// has been made even if that takes too long.
+// awaitUse gives the controller time to learn of a change, so that the next command is evaluated correctly. The
+// change has been made even if that takes too long.
 func (m *mounter) awaitUse(ctx context.Context, want bool) {
 	for waited := time.Duration(0); waited < closeTimeout; waited += closePoll {
 		if r, _, _ := m.replicas(ctx); r == nil || isOpen(*r) == want {

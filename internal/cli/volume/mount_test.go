@@ -98,7 +98,8 @@ func TestMountRequests(t *testing.T) {
 		code := app.Run(t.Context(), strings.Fields(tc.command))
 		if (code == 0) != (tc.error == "") || !strings.Contains(stderr.String(), tc.error) ||
 			strings.Join(tc.cluster.log, " ") != tc.log {
-			t.Errorf("%s on %+v: exit code %d, %s; want %q, %q", tc.command, tc.cluster, code, &stderr, tc.log, tc.error)
+			t.Errorf("%s on %+v: exit code %d, %s; want %q, %q",
+				tc.command, tc.cluster, code, &stderr, tc.log, tc.error)
 		}
 	}
 }

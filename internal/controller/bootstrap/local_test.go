@@ -136,7 +136,8 @@ func TestChangesToExistingObjects(t *testing.T) {
 			}
 			err = tc.run(&Installer{Options: Options{Local: tc.local}, api: api,
 				hosts: []*host{{name: "box", address: "10.0.0.1", hasDRBD: tc.hasDRBD}}})
-			if got := recorder.changes; err != nil || !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") {
+			got := recorder.changes
+			if err != nil || !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") {
 				t.Errorf("changes = %q, %v; want %q", got, err, tc.want)
 			}
 		})

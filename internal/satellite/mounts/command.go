@@ -80,7 +80,8 @@ func (t Table) run(ctx context.Context, st daemon.Streams, command string, e Ent
 	if e.Dir, err = filepath.Abs(e.Dir); err != nil {
 		return err
 	}
-	if e.Dir = resolve(e.Dir); command == CheckCommand {
+	e.Dir = resolve(e.Dir)
+	if command == CheckCommand {
 		_, err = t.check(ctx, e)
 		return err
 	}

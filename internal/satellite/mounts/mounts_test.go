@@ -24,7 +24,7 @@ type fixture struct {
 	hostio.Host
 	t         *testing.T
 	entry     Entry
-	keeper    Keeper
+	sv        Supervisor
 	device    agent.Device
 	signature string
 	// mounted holds the sources by directory.
@@ -40,7 +40,7 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t, mounted: map[string]string{}, signature: "ext4"}
 	f.entry = Entry{Resource: "db", UUID: "u1", Dir: dir + "/mnt", Device: dir + "/device", AtBoot: true}
 	f.device = agent.Device{Resource: "db", UUID: "u1", Current: true, Path: f.entry.Device, UsableKiB: 3 << 10}
-	f.keeper.Table = Table{Dir: dir + "/table", Host: f}
+	f.sv.Table = Table{Dir: dir + "/table", Host: f}
 	f.must(os.WriteFile(f.entry.Device, make([]byte, 3<<20), 0o600))
 	f.boot()
 	return f
@@ -86,22 +86,22 @@ func (f *fixture) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 }
 
 func (f *fixture) mount() error {
-	_, err := f.keeper.Table.Mount(f.t.Context(), f.entry, io.Discard)
+	_, err := f.sv.Table.Mount(f.t.Context(), f.entry, io.Discard)
 	return err
 }
 
 func (f *fixture) boot() {
 	clear(f.mounted)
-	table := f.keeper.Table
+	table := f.sv.Table
 	table.Boot += "next"
-	f.keeper, f.changes = Keeper{Table: table, Volumes: f, Log: slog.New(slog.DiscardHandler)}, nil
+	f.sv, f.changes = Supervisor{Table: table, Volumes: f, Log: slog.New(slog.DiscardHandler)}, nil
 }
 
-// wantPass runs the keeper, and checks the tools that have changed the host since the last call.
+// wantPass runs the supervisor, and checks the tools that have changed the host since the last call.
 func (f *fixture) wantPass(want ...string) {
 	f.t.Helper()
 	f.now = f.now.Add(retryInterval)
-	f.keeper.pass(f.t.Context(), f.now)
+	f.sv.pass(f.t.Context(), f.now)
 	if !slices.EqualFunc(f.changes, want, strings.HasPrefix) {
 		f.t.Fatalf("ran %q, want %q", f.changes, want)
 	}
@@ -120,7 +120,7 @@ func TestMountRefusals(t *testing.T) {
 		"not a directory":    func(f *fixture) { f.entry.Dir = f.entry.Device },
 		"/dev/sda is":        func(f *fixture) { f.mounted[f.entry.Dir] = "/dev/sda" },
 		"mounted on /other;": func(f *fixture) { f.mounted["/other"] = f.entry.Device },
-		"volume unmount web": func(f *fixture) { f.must(f.keeper.Table.put(Entry{Resource: "web", Dir: f.entry.Dir})) },
+		"volume unmount web": func(f *fixture) { f.must(f.sv.Table.put(Entry{Resource: "web", Dir: f.entry.Dir})) },
 	} {
 		f := newFixture(t)
 		change(f)
@@ -134,7 +134,7 @@ func TestLifeOfAMount(t *testing.T) {
 	f := newFixture(t)
 	f.signature = ""
 	f.must(errors.Join(f.mount(), f.mount()))
-	f.wantPass("mkfs.ext4", "mount", "resize2fs", "resize2fs", "resize2fs") // each command, and the keeper
+	f.wantPass("mkfs.ext4", "mount", "resize2fs", "resize2fs", "resize2fs") // each command, and the supervisor
 	f.wantPass()
 	f.device.UsableKiB *= 2
 	f.wantPass("resize2fs")
@@ -155,7 +155,7 @@ func TestLifeOfAMount(t *testing.T) {
 
 	f.boot()
 	f.wantPass("mount", "xfs_growfs")
-	_, err := f.keeper.Table.Unmount(t.Context(), Entry{Resource: "DB"})
+	_, err := f.sv.Table.Unmount(t.Context(), Entry{Resource: "DB"})
 	f.must(err)
 	f.wantPass("umount")
 	f.boot()
@@ -171,10 +171,13 @@ func TestNotMountedAtBoot(t *testing.T) {
 		"outdated report": func(f *fixture) { f.device.Current = false },
 		"blank":           func(f *fixture) { f.signature = "" },
 		"directory taken": func(f *fixture) { f.mounted[f.entry.Dir] = f.entry.Device + "2" },
-		"symbolic link":   func(f *fixture) { f.must(errors.Join(os.Remove(f.entry.Dir), os.Symlink("/", f.entry.Dir))) },
-		"shared storage":  func(f *fixture) { f.entry.AtBoot = false; f.must(f.keeper.Table.put(f.entry)) },
+		"symbolic link": func(f *fixture) {
+			f.must(errors.Join(os.Remove(f.entry.Dir), os.Symlink("/", f.entry.Dir)))
+		},
+		"shared storage": func(f *fixture) { f.entry.AtBoot = false; f.must(f.sv.Table.put(f.entry)) },
 		"outer volume waits": func(f *fixture) {
-			f.must(f.keeper.Table.put(Entry{Resource: "outer", UUID: "u3", Dir: filepath.Dir(f.entry.Dir), AtBoot: true}))
+			outer := Entry{Resource: "outer", UUID: "u3", Dir: filepath.Dir(f.entry.Dir), AtBoot: true}
+			f.must(f.sv.Table.put(outer))
 		},
 		"no quorum": replicated(link.DRBDReport{MayPromote: new(false)}),
 		"two primaries": replicated(link.DRBDReport{Links: []link.DRBDLink{{State: "Connecting"}}},
@@ -200,10 +203,10 @@ func TestUnmountLeavesAnotherVolume(t *testing.T) {
 	f.must(f.mount())
 	f.boot()
 	f.mounted[f.entry.Dir] = f.entry.Device // the path now belongs to another volume
-	_, err := f.keeper.Table.Unmount(t.Context(), f.entry)
+	_, err := f.sv.Table.Unmount(t.Context(), f.entry)
 	f.must(err)
 	f.wantPass()
-	if _, err := f.keeper.Table.Unmount(t.Context(), f.entry); err == nil {
+	if _, err := f.sv.Table.Unmount(t.Context(), f.entry); err == nil {
 		t.Error("the entry still exists")
 	}
 }

@@ -33,7 +33,7 @@ type Entry struct {
 	// UUID is that of the volume of this host's replica. A later volume with the same name has another.
 	UUID string `json:"uuid"`
 	Dir  string `json:"directory"`
-	// AtBoot is false if the host cannot know by itself whether another host uses the volume.
+	// AtBoot is false if the host cannot know without a controller whether another host uses the volume.
 	AtBoot bool `json:"at_boot"`
 	// Boot is the last boot in which the entry was handled, and Device the volume's device in that boot.
 	Boot   string `json:"boot"`

@@ -105,26 +105,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("cannot listen on %s: %w", cfg.Listen, err)
 	}
-	ag := agent.New(agent.Config{
-		Host:          cfg.Host,
-		Providers:     all.Providers(),
-		Layers:        cfg.Layers,
-		Finishers:     layers.Finishers(),
-		Log:           cfg.Log,
-		Workers:       cfg.Workers,
-		AttachOnly:    true,
-		StartWatchdog: cfg.StartWatchdog,
-		Freezer:       cfg.Freezer,
-		SetLinks:      cfg.SetLinks,
-		HookDir:       agent.DefaultHookDir,
-		Disks:         cfg.Disks,
-		OpenRemote:    openRemote,
-		Offer:         backupstream.Offer,
-		Deliver:       backupstream.Deliver,
-		StateDir:      cfg.StateDir,
-		Node:          nodeName(cfg),
-		Version:       cfg.Version,
-	})
+	ag := newAgent(cfg)
 	cache := &stateCache{
 		path:  filepath.Join(cfg.StateDir, identity.DesiredStateFile),
 		log:   cfg.Log,
@@ -170,6 +151,29 @@ func Run(ctx context.Context, cfg Config) error {
 	return g.Wait()
 }
 
+func newAgent(cfg Config) *agent.Agent {
+	return agent.New(agent.Config{
+		Host:          cfg.Host,
+		Providers:     all.Providers(),
+		Layers:        cfg.Layers,
+		Finishers:     layers.Finishers(),
+		Log:           cfg.Log,
+		Workers:       cfg.Workers,
+		AttachOnly:    true,
+		StartWatchdog: cfg.StartWatchdog,
+		Freezer:       cfg.Freezer,
+		SetLinks:      cfg.SetLinks,
+		HookDir:       agent.DefaultHookDir,
+		Disks:         cfg.Disks,
+		OpenRemote:    openRemote,
+		Offer:         backupstream.Offer,
+		Deliver:       backupstream.Deliver,
+		StateDir:      cfg.StateDir,
+		Node:          nodeName(cfg),
+		Version:       cfg.Version,
+	})
+}
+
 // startMounts maintains the mounts in the background. It returns once the volumes that are ready have
 // been mounted, so that services that start after the satellite find them.
 func startMounts(ctx context.Context, g *errgroup.Group, cfg Config, ag *agent.Agent) {
@@ -177,8 +181,8 @@ func startMounts(ctx context.Context, g *errgroup.Group, cfg Config, ag *agent.A
 		return
 	}
 	started := make(chan struct{})
-	keeper := &mounts.Keeper{Table: *cfg.Mounts, Volumes: ag, Log: cfg.Log}
-	g.Go(func() error { keeper.Run(ctx, func() { close(started) }); return nil })
+	supervisor := &mounts.Supervisor{Table: *cfg.Mounts, Volumes: ag, Log: cfg.Log}
+	g.Go(func() error { supervisor.Run(ctx, func() { close(started) }); return nil })
 	select {
 	case <-started:
 	case <-time.After(mountTimeout):

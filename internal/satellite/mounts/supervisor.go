@@ -22,14 +22,14 @@ const (
 	retryInterval = 10 * time.Second
 )
 
-// Volumes is the keeper's view of the agent.
+// Volumes is the supervisor's view of the agent.
 type Volumes interface {
 	Devices() []agent.Device
 	Rescan(resource string)
 }
 
-// Keeper mounts the volumes of a table after a boot, and grows their file systems.
-type Keeper struct {
+// Supervisor mounts the volumes of a table after a boot, and grows their file systems.
+type Supervisor struct {
 	Table   Table
 	Volumes Volumes
 	Log     *slog.Logger
@@ -52,8 +52,8 @@ type state struct {
 }
 
 // Run keeps the mounts until ctx is done. It calls started after its first attempt at all of them.
-func (k *Keeper) Run(ctx context.Context, started func()) {
-	k.pass(ctx, time.Now())
+func (sv *Supervisor) Run(ctx context.Context, started func()) {
+	sv.pass(ctx, time.Now())
 	started()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -62,69 +62,74 @@ func (k *Keeper) Run(ctx context.Context, started func()) {
 		case <-ctx.Done():
 			return
 		case now := <-ticker.C:
-			k.pass(ctx, now)
+			sv.pass(ctx, now)
 		}
 	}
 }
 
-func (k *Keeper) pass(ctx context.Context, now time.Time) {
-	lock, err := k.Table.lock(syscall.LOCK_EX | syscall.LOCK_NB)
+func (sv *Supervisor) pass(ctx context.Context, now time.Time) {
+	lock, err := sv.Table.lock(syscall.LOCK_EX | syscall.LOCK_NB)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EWOULDBLOCK) {
 		return // nothing has ever been mounted, or a command is running
 	}
 	if err == nil {
 		defer lock.Close()
-		err = k.keepAll(ctx, now)
+		err = sv.keepAll(ctx, now)
 	}
-	k.logOnce(&k.tableProblem, err, "cannot read all mounts")
+	if isNew(&sv.tableProblem, err) {
+		sv.Log.Warn("cannot read all mounts", "err", err)
+	}
 }
 
-func (k *Keeper) logOnce(last *string, err error, message string, args ...any) {
-	if err == nil {
-		*last = ""
-	} else if *last != err.Error() {
+// isNew reports whether err differs from the last error, which it replaces. A lasting problem is logged only once.
+func isNew(last *string, err error) bool {
+	previous := *last
+	*last = ""
+	if err != nil {
 		*last = err.Error()
-		k.Log.Warn(message, append(args, "err", err)...)
 	}
+	return err != nil && *last != previous
 }
 
-func (k *Keeper) keepAll(ctx context.Context, now time.Time) error {
-	entries, errs := k.Table.entries()
+func (sv *Supervisor) keepAll(ctx context.Context, now time.Time) error {
+	entries, errs := sv.Table.entries()
 	var devices []agent.Device
 	if len(entries) > 0 {
 		var err error
-		if k.mounts, err = k.Table.mounts(ctx); err != nil {
+		if sv.mounts, err = sv.Table.mounts(ctx); err != nil {
 			return err
 		}
-		devices = k.Volumes.Devices()
+		devices = sv.Volumes.Devices()
 	}
-	old := k.states
-	k.states = map[string]*state{}
+	old := sv.states
+	sv.states = map[string]*state{}
 	var waiting []string
 	for _, e := range entries {
 		s := old[e.key()]
 		if s == nil {
 			s = &state{resource: e.Resource}
 		}
-		k.states[e.key()] = s
+		sv.states[e.key()] = s
 		delete(old, e.key())
 		// The outer volume would hide one that is mounted within its directory.
 		if slices.ContainsFunc(waiting, func(dir string) bool { return strings.HasPrefix(e.Dir, dir+"/") }) {
 			continue
 		}
 		if !now.Before(s.retryAt) {
-			err := k.keep(ctx, e, s, devices)
+			err := sv.keep(ctx, e, s, devices)
 			if err != nil && !errors.Is(err, errNotReady) {
 				s.retryAt = now.Add(retryInterval)
 			}
-			k.logOnce(&s.problem, err, "cannot mount or grow a volume", "res", e.Resource, "path", e.Dir)
+			if isNew(&s.problem, err) {
+				sv.Log.Warn("cannot mount or grow a volume", "res", e.Resource, "path", e.Dir, "err", err)
+			}
 		}
-		if !s.mounted && e.Boot != k.Table.Boot {
+		if !s.mounted && e.Boot != sv.Table.Boot {
 			waiting = append(waiting, e.Dir)
 		}
 	}
 	for _, s := range old {
-		k.Volumes.Rescan(s.resource)
+		sv.Volumes.Rescan(s.resource)
 	}
 	return errs
 }
@@ -134,19 +139,19 @@ func (e Entry) isNameOf(d agent.Device) bool {
 }
 
 // keep mounts or grows one volume, if that is due.
-func (k *Keeper) keep(ctx context.Context, e Entry, s *state, devices []agent.Device) error {
+func (sv *Supervisor) keep(ctx context.Context, e Entry, s *state, devices []agent.Device) error {
 	var d agent.Device
 	if i := slices.IndexFunc(devices, e.isNameOf); i >= 0 {
 		d = devices[i]
 	}
-	if e.Boot != k.Table.Boot && e.AtBoot {
-		if err := k.mountAfterBoot(ctx, &e, d); err != nil {
+	if e.Boot != sv.Table.Boot && e.AtBoot {
+		if err := sv.mountAfterBoot(ctx, &e, d); err != nil {
 			return err
 		}
 	}
-	if mounted := e.Boot == k.Table.Boot && k.mounts.shows(e.Device, e.Dir); mounted != s.mounted {
+	if mounted := e.Boot == sv.Table.Boot && sv.mounts.shows(e.Device, e.Dir); mounted != s.mounted {
 		s.mounted, s.grownKiB = mounted, 0
-		k.Volumes.Rescan(e.Resource)
+		sv.Volumes.Rescan(e.Resource)
 	}
 	if !s.mounted || !d.Current || d.Path != e.Device {
 		return nil
@@ -154,12 +159,12 @@ func (k *Keeper) keep(ctx context.Context, e Entry, s *state, devices []agent.De
 	if d.UUID != e.UUID {
 		// The storage below the mounted device has been replaced, so this is still the volume that the user wants.
 		e.UUID = d.UUID
-		return k.Table.put(e)
+		return sv.Table.put(e)
 	}
-	if m, _ := k.mounts.on(e.Dir); m.ReadOnly || d.UsableKiB <= s.grownKiB {
+	if m, _ := sv.mounts.on(e.Dir); m.ReadOnly || d.UsableKiB <= s.grownKiB {
 		return nil
 	}
-	if err := k.Table.grow(ctx, e); err != nil {
+	if err := sv.Table.grow(ctx, e); err != nil {
 		return err
 	}
 	s.grownKiB = d.UsableKiB
@@ -204,29 +209,29 @@ func obstacle(e Entry, d agent.Device) error {
 	return err
 }
 
-func (k *Keeper) mountAfterBoot(ctx context.Context, e *Entry, d agent.Device) error {
+func (sv *Supervisor) mountAfterBoot(ctx context.Context, e *Entry, d agent.Device) error {
 	if err := obstacle(*e, d); err != nil {
 		if errors.Is(err, errMoved) {
-			e.Boot, e.Device = k.Table.Boot, ""
-			return errors.Join(err, k.Table.put(*e))
+			e.Boot, e.Device = sv.Table.Boot, ""
+			return errors.Join(err, sv.Table.put(*e))
 		}
 		return err
 	}
 	var err error
-	e.Boot, e.Device = k.Table.Boot, d.Path
-	switch m, isTaken := k.mounts.on(e.Dir); {
-	case k.mounts.shows(e.Device, e.Dir):
+	e.Boot, e.Device = sv.Table.Boot, d.Path
+	switch m, isTaken := sv.mounts.on(e.Dir); {
+	case sv.mounts.shows(e.Device, e.Dir):
 	case isTaken:
 		err = fmt.Errorf("%s is mounted on the directory", m.Source)
 	case resolve(e.Dir) != e.Dir:
 		err = errors.New("the path has been replaced with a symbolic link")
 	default:
-		err = k.Table.mount(ctx, *e)
+		err = sv.Table.mount(ctx, *e)
 	}
 	if err != nil {
 		return err
 	}
-	k.Log.Info("mounted a volume", "res", e.Resource, "path", e.Dir)
-	k.mounts, err = k.Table.mounts(ctx)
-	return errors.Join(err, k.Table.put(*e))
+	sv.Log.Info("mounted a volume", "res", e.Resource, "path", e.Dir)
+	sv.mounts, err = sv.Table.mounts(ctx)
+	return errors.Join(err, sv.Table.put(*e))
 }
