@@ -12,6 +12,10 @@ import (
 const oneHostPage = "../../docs/tutorials/one-host.md"
 
 const (
+	// enlargeVarLib moves /var/lib to a disk, because the root file system has no room for a pool image.
+	enlargeVarLib = `mkfs.ext4 -q -d /var/lib /dev/vdb
+printf '%s\n' [Mount] What=/dev/vdb Where=/var/lib Type=ext4 >/etc/systemd/system/var-lib.mount
+udevadm trigger --settle /dev/vdb; systemctl daemon-reload; systemctl start var-lib.mount`
 	// mountNeighbors leaves a mounted volume that has grown, and an entry whose name now belongs to another volume.
 	mountNeighbors = `spawn() { holdfast resource-group spawn-resources DfltRscGrp "$1" 64M; }
 spawn grown; holdfast volume mount grown /srv/grown; holdfast volume-definition set-size grown 0 160M
@@ -31,6 +35,8 @@ mkdir -p /run/sshd; systemd-run -q /usr/sbin/sshd -D -f /dev/null -h /root/.ssh/
 // oneHost follows the tutorial for one host, with a loss of power before the cluster grows to three.
 func oneHost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	prepareHosts(ctx, t, l)
+	noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error { return n.GrowDisk(ctx, 1, 4<<30) }))
+	shellOnAll(ctx, t, l, enlargeVarLib)
 	n := l.Node(1)
 	mustShell(ctx, t, n, "dpkg -i /root/release/holdfast-{client,satellite,controller}_*.deb")
 	page, err := os.ReadFile(oneHostPage)
