@@ -62,7 +62,12 @@ type NodeCounts struct {
 	Pending int `json:"pending"`
 	// Maintenance counts the nodes in maintenance mode, whether or not they are online.
 	Maintenance int `json:"maintenance,omitempty"`
+	// Simulated counts the nodes whose property Aux/holdfast/simulated is true, as in the demo.
+	Simulated int `json:"simulated,omitempty"`
 }
+
+// PropSimulated is the property that marks a node whose disks and I/O are not real.
+const PropSimulated = "Aux/holdfast/simulated"
 
 // The severities of an Alert.
 const (

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a demo cluster on this host: a real controller, and real satellites on simulated hosts.
-#   demo.sh up      starts four nodes and shows a node failure; as root, it also tries a real volume
+#   demo.sh up      starts four nodes and shows a node failure; as root, it also mounts and restores a real volume
 #   demo.sh up 100  the same with 100 nodes, and without the real volume
 #   demo.sh start   only starts the cluster of four nodes, for tests
 #   demo.sh down    removes what the other commands have created, and nothing else
@@ -90,6 +90,7 @@ start_cluster() { # number of nodes
   write_env
   while read -r node address; do
     quiet holdfast node create "$node" "$address" --port "$satellite_port"
+    quiet holdfast node set-property "$node" Aux/holdfast/simulated true
     for pool in data fast; do quiet holdfast storage-pool create lvmthin "$node" $pool $pool/thin; done
   done <"$dir/nodes"
   quiet holdfast resource-group create replicated --place-count 3 --storage-pool data
@@ -120,47 +121,78 @@ show_failover() {
   show holdfast status
 }
 
-# real_volume uses a cluster of its own, so that it leaves no trace in the demo cluster.
-real_volume() {
-  local real=$dir/real address=127.0.9.1 dev sum
-  export LS_CONTROLLERS=$address:$port LS_BEARER_TOKEN_FILE=$real/auth.json
-  start_controller real-controller "$real" $address
-  mkdir "$real/pool" "$real/mnt"
-  printf '[satellite]\nwrite_token = false\nstate_directory = "%s/state"\n' "$real" >"$real/etc/linstor_satellite.toml"
+real=$dir/real
+real_node=this-host
+
+# real_pool gives the pool reflinks if it can, because only then does a snapshot work on a mounted volume.
+real_pool() {
+  mkdir "$real/pool"
+  command -v mkfs.xfs >/dev/null && fallocate -l 512M "$real/pool.img" && mkfs.xfs -q -K -m reflink=1 "$real/pool.img" &&
+    mount -o loop "$real/pool.img" "$real/pool" || rm -f "$real/pool.img"
+}
+
+start_real_node() {
+  local address=127.0.9.1
+  mkdir -p "$real/etc"
+  real_pool
+  printf '[satellite]\nwrite_token = false\n' >"$real/etc/linstor_satellite.toml"
   start real-satellite "$bin/holdfast-satellite" -c "$real/etc" --logs "$real/log" \
-    --bind-address $address --port "$satellite_port" --override-node-name this-host
+    --bind-address $address --port "$satellite_port"
   wait_for "the satellite" taken $address "$satellite_port"
-  quiet holdfast node create this-host $address --port "$satellite_port"
-  quiet holdfast storage-pool create filethin this-host files "$real/pool"
-  quiet holdfast resource-definition create local --layer-list storage
-  quiet holdfast volume-definition create local 64M
-  quiet holdfast resource create this-host local --storage-pool files
-  dev=$(holdfast -m volume list | sed -n 's/.*"device_path": "\(\/dev\/loop[0-9]*\)".*/\1/p' | sort -u)
-  [[ $(losetup --noheadings --output BACK-FILE "$dev") == "$real"/pool/* ]] || die "the volume has no loop device"
-  mkfs.ext4 -q "$dev"
-  mount "$dev" "$real/mnt"
-  sum=$(head -c 8M /dev/urandom | tee "$real/mnt/data" | sha256sum)
-  umount "$real/mnt"; mount "$dev" "$real/mnt"
-  [ "$(sha256sum <"$real/mnt/data")" = "$sum" ] || die "the data read back differs from what was written"
-  umount "$real/mnt"
-  quiet holdfast resource-definition delete local
-  note "A satellite on this host created $dev in a file pool. It was formatted and mounted, and" \
-    "8 MiB had the same checksum after a remount. The volume has been deleted again."
+  quiet holdfast node create $real_node $address --port "$satellite_port"
+  quiet holdfast storage-pool create filethin $real_node files "$real/pool"
+  quiet holdfast resource-group create real --place-count 1 --storage-pool files --layer-list storage
+}
+
+real_volume() {
+  local mnt=$real/mnt
+  export HOLDFAST_SATELLITE_STATE_DIRECTORY=$real/state
+  start_real_node
+  show holdfast volume create files 128M --group real
+  # With DRBD, this host could otherwise be chosen as a peer of the simulated nodes.
+  [ ! -e /proc/drbd ] || quiet holdfast node set-property $real_node AutoplaceTarget false
+  show holdfast volume mount files "$mnt"
+  for n in 1 2 3; do head -c 8M /dev/urandom >"$mnt/file$n"; done
+  (cd "$mnt" && sha256sum file?) >"$real/checksums"
+  note "Wrote three files with 8 MiB of random data each."
+  [ -e "$real/pool.img" ] || show holdfast volume unmount files
+  note '$ holdfast snapshot create files before'; quiet holdfast snapshot create files before
+  [ -e "$real/pool.img" ] || show holdfast volume mount files "$mnt"
+  show rm "$mnt"/file?
+  show holdfast volume unmount files
+  show holdfast snapshot restore files before --yes
+  show holdfast volume mount files "$mnt"
+  (cd "$mnt" && show sha256sum --check "$real/checksums")
+  printf 'export HOLDFAST_SATELLITE_STATE_DIRECTORY=%q\n' "$real/state" >>"$dir/env"
+  touch "$real/done"
 }
 
 show_real() {
-  step "Try a volume without replication on this host (real)"
+  step "Create a volume on this host, delete its files, and restore them from a snapshot (real)"
   if [ "$(id -u)" != 0 ] || ! losetup -f >/dev/null 2>&1 || ! command -v mkfs.ext4 >/dev/null; then
     note "Skipped: this step needs root, loop devices and mkfs.ext4."
   elif ! "$0" real 2>"$dir/real.log"; then
-    note "This step failed; $dir/real.log says why. The simulated cluster is not affected."
+    note "This step failed; $dir/real.log says why. The simulated nodes are not affected."
   fi
-  for p in "$dir"/real-*.pid; do [ ! -e "$p" ] || { stop_one "$p"; rm "$p"; }; done
   if grep -qs '^version: 9' /proc/drbd; then
     note "This host has DRBD 9, but replication needs one kernel per node, so the demo does not use it."
   else
     note "Real replication needs several hosts with DRBD 9, which is not loaded on this host."
   fi
+}
+
+# release_real unmounts and detaches only the loop devices whose image is in the demo's own directory.
+release_real() {
+  local image dev
+  for image in "$real"/pool/*.img "$real/pool.img"; do
+    [ -f "$image" ] || continue
+    for dev in $(losetup --noheadings --output NAME --associated "$image"); do
+      while findmnt -S "$dev" >/dev/null; do
+        umount "$dev" || die "cannot unmount $dev" "Leave its directory, stop what uses it, and run '${stop_prefix}make demo-down' again."
+      done
+      [ -z "$(losetup --associated "$image")" ] || losetup -d "$dev" || true # it may just have detached itself
+    done
+  done
 }
 
 # login_link puts the token into the URL's fragment, which browsers send neither to servers nor as a referrer.
@@ -191,6 +223,11 @@ Try:     holdfast resource-group spawn-resources replicated db 10G
          holdfast status
 Stop:    ${stop_prefix}make demo-down
 EOT
+  [ ! -e "$real/done" ] || cat <<EOT
+
+The real volume 'files' is mounted on $real/mnt. Write to it, and its charts in the web UI show that I/O.
+The demo does not survive a reboot. To keep data on this host, stop it and see docs/tutorials/one-host.md.
+EOT
 }
 
 # stop_one stops a process only if it is still the binary that the demo started.
@@ -208,17 +245,9 @@ down() {
   check_owner
   [ -e "$dir" ] || { echo "There is no demo."; return; }
   [ -e "$marker" ] || die "$dir is not from a demo; it is not removed"
+  # The satellite would attach the devices again.
   for p in "$dir"/*.pid; do [ -e "$p" ] && stop_one "$p"; done
-  if command -v losetup >/dev/null && [ "$(id -u)" = 0 ]; then
-    # Only loop devices whose image is in the demo's own directory.
-    losetup --list --noheadings --output NAME,BACK-FILE | while read -r dev file _; do
-      case $file in
-        "$dir"/real/pool/*)
-          { findmnt -rno TARGET -S "$dev" || true; } | while read -r m; do umount "$m"; done
-          losetup -d "$dev" ;;
-      esac
-    done
-  fi
+  if command -v losetup >/dev/null && [ "$(id -u)" = 0 ]; then release_real; fi
   rm -rf "$dir"
   echo "Removed the demo's processes, devices and files."
 }

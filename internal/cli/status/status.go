@@ -66,6 +66,10 @@ func show(ctx context.Context, c *cli.Call, s v1.ClusterStatus) error {
 	if line := tolerance(s.Tolerance); line != "" {
 		c.Printf("Tolerates: %s\n", line)
 	}
+	if s.Nodes.Simulated > 0 {
+		c.Printf("Simulated: %d of %d nodes. Their disks hold no real data, and their I/O is invented.\n",
+			s.Nodes.Simulated, s.Nodes.Total)
+	}
 	if len(s.Controllers) > 0 {
 		c.Printf("Controllers: %s\n", controllers(s.Controllers))
 	}

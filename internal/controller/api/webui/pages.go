@@ -203,6 +203,7 @@ func (s *Site) handlePage(path, name string, build func(page.Facts, *http.Reques
 			s.notFound(w, r, f.Section, r.PathValue("name"))
 			return
 		}
+		f.Nodes = facts.Status.Nodes
 		s.render(w, r, http.StatusOK, name, f)
 	})
 }

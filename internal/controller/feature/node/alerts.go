@@ -30,6 +30,9 @@ func checkNodes(f *health.Collector) {
 		if n.Maintenance != nil {
 			f.Status.Nodes.Maintenance++
 		}
+		if n.Props[v1.PropSimulated] == "true" {
+			f.Status.Nodes.Simulated++
+		}
 		checkFiles(f, n)
 		checkDRBDVersion(f, n)
 		switch {

@@ -76,6 +76,8 @@ type Frame struct {
 	Now  time.Time
 	// Scheme is light, dark, or empty to follow the system setting.
 	Scheme string
+	// Nodes is needed to say that some of them are simulated.
+	Nodes v1.NodeCounts
 	// ReadOnly means that the user has read-only access.
 	ReadOnly bool
 	// Bare omits the navigation and the search, for a user who may not be logged in.
