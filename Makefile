@@ -157,7 +157,7 @@ fuzz: ## run every fuzz test for FUZZTIME
 demo-binaries: build
 	$(GO) build -ldflags '-s -w' -o bin/ ./test/demo/holdfast-demo
 
-demo: demo-binaries ## start a cluster of four simulated nodes on this host (SIM=100 for more)
+demo: demo-binaries ## start four simulated nodes and, as root, mount a real volume (SIM=100 for more nodes)
 	@test/demo/demo.sh up $(SIM)
 
 demo-down: ## stop the demo cluster and remove its files

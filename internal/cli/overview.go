@@ -22,6 +22,6 @@ Cluster      node list                     list nodes; see 'node --help'
 Diagnose     doctor                        find and repair replication faults
              explain resource NAME         show what a volume waits for
 
-Every command has --help, --dry-run and --json.
+Add --help for options, --dry-run for a preview, or --json for scripts.
 'holdfast help --all' lists all commands and options.
 `

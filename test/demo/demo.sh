@@ -218,7 +218,7 @@ The demo cluster is running.
 
 Web UI:  $link
 Shell:   . $(printf %q "$dir/env")
-Try:     holdfast resource-group spawn-resources replicated db 10G
+Try:     holdfast volume create db 10G --group replicated
          holdfast-demo fail-node bravo
          holdfast status
 Stop:    ${stop_prefix}make demo-down

@@ -88,9 +88,9 @@ func (in *Installer) printNextSteps() {
 	fmt.Fprintf(in.Out, `
 The cluster is ready. As root on %s:
 
-  holdfast resource-group spawn-resources %s myvolume 1G    # create a volume
-  holdfast status                                                   # show the cluster's health
-  holdfast token create NAME                                        # create a token for the web UI
+  holdfast volume create myvolume 1G --group %s    # create a volume
+  holdfast status                                          # show the cluster's health
+  holdfast token create NAME                               # create a token for the web UI
 
 Web UI: https://%s/ (self-signed certificate)
 `, in.first().name, resourceGroup, net.JoinHostPort(in.first().address, "3371"))
