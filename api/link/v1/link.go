@@ -338,6 +338,10 @@ type ResourceReport struct {
 	InUse   *bool          `json:"in_use,omitempty"`
 	Volumes []VolumeReport `json:"volumes,omitempty"`
 	DRBD    *DRBDReport    `json:"drbd,omitempty"`
+	// LinkDir is the directory that has a link to each volume's device, named by its number; empty if there is none.
+	LinkDir string `json:"link_dir,omitempty"`
+	// MountProblem says why a volume that belongs on a directory of the node is not mounted, or has not grown.
+	MountProblem string `json:"mount_problem,omitempty"`
 	// Snapshots holds the state of the instruction's snapshots.
 	Snapshots []SnapshotReport `json:"snapshots,omitempty"`
 }

@@ -279,16 +279,18 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 		return
 	}
 	next := model.ResourceStatus{
-		Definition:  r.Name,
-		Node:        node,
-		Fingerprint: r.Fingerprint,
-		Progress:    model.Progress(r.Progress),
-		Activity:    r.Activity,
-		Waiting:     r.Waiting,
-		Problem:     r.Problem,
-		InUse:       r.InUse,
-		DRBD:        r.DRBD,
-		Since:       tx.Now,
+		Definition:   r.Name,
+		Node:         node,
+		Fingerprint:  r.Fingerprint,
+		Progress:     model.Progress(r.Progress),
+		Activity:     r.Activity,
+		Waiting:      r.Waiting,
+		Problem:      r.Problem,
+		InUse:        r.InUse,
+		LinkDir:      r.LinkDir,
+		MountProblem: r.MountProblem,
+		DRBD:         r.DRBD,
+		Since:        tx.Now,
 	}
 	for _, v := range r.Volumes {
 		vs := model.VolumeStatus{

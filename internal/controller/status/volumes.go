@@ -2,6 +2,8 @@ package status
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
@@ -73,13 +75,21 @@ func summarizeReplica(w *model.World, r *model.Resource, h health.Health) (out v
 	for _, v := range st.Volumes {
 		allocatedKiB += v.AllocatedKiB
 		if v.DevicePath != "" {
-			out.Devices = append(out.Devices, v.DevicePath)
+			out.Devices = append(out.Devices, stablePath(st, v))
 		}
 	}
 	if out.StoragePool == "" || len(st.Volumes) == 0 {
 		return out, nil
 	}
 	return out, &allocatedKiB
+}
+
+// stablePath prefers a link to a loop device, whose number may belong to another volume after a boot.
+func stablePath(st *model.ResourceStatus, v model.VolumeStatus) string {
+	if st.LinkDir != "" && strings.HasPrefix(v.DevicePath, "/dev/loop") {
+		return st.LinkDir + "/" + strconv.Itoa(v.Number)
+	}
+	return v.DevicePath
 }
 
 func isEncrypted(w *model.World, d *model.Definition) (hasDisk bool) {

@@ -48,8 +48,9 @@ type Config struct {
 	StartWatchdog func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
 	// Freezer freezes mounted file systems for snapshots. If it is nil, file systems are not frozen.
 	Freezer Freezer
-	// SetLinks replaces the links to the devices of a resource, given by volume number. It may be nil.
-	SetLinks func(resource string, devices map[int]string) error
+	// SetLinks replaces the links to the devices of a resource, given by volume number, and returns their
+	// directory. It may be nil.
+	SetLinks func(resource string, devices map[int]string) (dir string, err error)
 	// Disks provides access to volume contents. If it is nil, backups are not supported.
 	Disks hostio.DiskOpener
 	// HookDir holds the snapshot hooks. If it is empty, there are none.
@@ -354,7 +355,7 @@ func (a *Agent) finish(name string, it *workItem, generation uint64, rep link.Re
 	}
 	it.applyGracePeriod(&rep, time.Now())
 	a.recordError(it, &rep)
-	a.setLinks(name, rep.Volumes)
+	rep.LinkDir = a.setLinks(name, rep.Volumes)
 	a.outbox.putResource(rep)
 	switch rep.Progress {
 	case progressFailed:

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -44,13 +45,13 @@ func (a *Agent) Devices() (out []Device) {
 }
 
 // setLinks points the links of a resource to the reported devices. It runs before the report is published, so that
-// the links exist when a request returns. The caller must hold mu.
-func (a *Agent) setLinks(resource string, volumes []link.VolumeReport) {
+// the links exist when a request returns. It returns their directory, or "". The caller must hold mu.
+func (a *Agent) setLinks(resource string, volumes []link.VolumeReport) string {
 	if a.cfg.SetLinks == nil {
-		return
+		return ""
 	}
 	if _, isSnapshots := link.ParseInstructionName(resource); isSnapshots {
-		return
+		return ""
 	}
 	devices := map[int]string{}
 	for _, v := range volumes {
@@ -58,8 +59,25 @@ func (a *Agent) setLinks(resource string, volumes []link.VolumeReport) {
 			devices[v.Number] = v.DevicePath
 		}
 	}
-	if err := a.cfg.SetLinks(resource, devices); err != nil {
+	dir, err := a.cfg.SetLinks(resource, devices)
+	if err != nil {
 		a.cfg.Log.Warn("cannot update the links to devices", "res", resource, "err", err)
+		return ""
+	}
+	return dir
+}
+
+// SetMountProblems replaces the problems with mounts that the reports include, given by lower-case resource name.
+func (a *Agent) SetMountProblems(problems map[string]string) {
+	o := a.outbox
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if maps.Equal(o.mountProblems, problems) {
+		return
+	}
+	o.mountProblems = problems
+	for _, r := range o.resources {
+		o.storeResource(r)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,6 +25,8 @@ type outbox struct {
 	mu        sync.Mutex
 	pools     map[string]link.PoolReport
 	resources map[string]link.ResourceReport
+	// mountProblems is added to the reports; see Agent.SetMountProblems.
+	mountProblems map[string]string
 	// errors holds the unread error reports. Each is delivered once.
 	errors  []link.ErrorReport
 	readers map[*Reader]struct{}
@@ -52,6 +55,12 @@ func newOutbox() *outbox {
 func (o *outbox) putResource(r link.ResourceReport) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.storeResource(r)
+}
+
+// storeResource is putResource for a caller that holds mu.
+func (o *outbox) storeResource(r link.ResourceReport) {
+	r.MountProblem = o.mountProblems[strings.ToLower(r.Name)]
 	if old, ok := o.resources[r.Name]; ok && reflect.DeepEqual(old, r) {
 		return
 	}

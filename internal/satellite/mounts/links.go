@@ -16,15 +16,15 @@ const LinkDir = "/dev/holdfast"
 // the volume behind a loop device. The links stay when the satellite stops, as the devices do.
 type Links string
 
-// Set replaces the links of a resource. devices holds the paths by volume number.
-func (l Links) Set(resource string, devices map[int]string) (errs error) {
-	dir := filepath.Join(string(l), resource)
+// Set replaces the links of a resource. devices holds the paths by volume number. It returns their directory.
+func (l Links) Set(resource string, devices map[int]string) (dir string, errs error) {
+	dir = filepath.Join(string(l), resource)
 	if filepath.Dir(dir) != string(l) {
-		return fmt.Errorf("%q is not a file name", resource)
+		return "", fmt.Errorf("%q is not a file name", resource)
 	}
 	existing, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return "", err
 	}
 	missing := map[string]string{}
 	for number, device := range devices {
@@ -46,5 +46,5 @@ func (l Links) Set(resource string, devices map[int]string) (errs error) {
 	if len(devices) == 0 {
 		_ = os.Remove(dir) // fails if it is missing or has foreign files
 	}
-	return errs
+	return dir, errs
 }

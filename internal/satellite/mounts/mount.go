@@ -45,7 +45,7 @@ func (t Table) Mount(ctx context.Context, e Entry, notes io.Writer) (formatted b
 	if err := t.put(e); err != nil {
 		return formatted, fmt.Errorf("the volume is mounted, but will not be after a boot: %w; repeat the command", err)
 	}
-	// The satellite does this too, but can only log a failure.
+	// The satellite does this too, but reports a failure only later, as an alert.
 	if err := t.grow(ctx, e); err != nil {
 		fmt.Fprintf(notes, "Warning: The file system cannot grow with the volume: %v\n", err)
 	}

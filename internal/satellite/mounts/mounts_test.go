@@ -30,9 +30,10 @@ type fixture struct {
 	// mounted holds the sources by directory.
 	mounted map[string]string
 	// changes lists the commands other than blkid.
-	changes []string
-	rescans int
-	now     time.Time
+	changes  []string
+	rescans  int
+	problems map[string]string
+	now      time.Time
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -55,6 +56,8 @@ func (f *fixture) must(err error) {
 
 func (f *fixture) Devices() []agent.Device { return []agent.Device{f.device} }
 func (f *fixture) Rescan(string)           { f.rescans++ }
+
+func (f *fixture) SetMountProblems(p map[string]string) { f.problems = p }
 
 func (f *fixture) ReadFile(context.Context, string) (out []byte, _ error) {
 	for dir, source := range f.mounted {
@@ -198,6 +201,22 @@ func TestNotMountedAtBoot(t *testing.T) {
 	}
 }
 
+func TestMissingMountIsReportedUntilItIsMade(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.mount())
+	f.boot()
+	f.device.Path = ""
+	f.wantPass()
+	if !strings.HasPrefix(f.problems["db"], f.entry.Dir) {
+		t.Errorf("problems = %q, want one about the directory", f.problems)
+	}
+	f.device.Path = f.entry.Device
+	f.wantPass("mount", "resize2fs")
+	if len(f.problems) > 0 {
+		t.Errorf("problems = %q after the mount", f.problems)
+	}
+}
+
 func TestUnmountLeavesAnotherVolume(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.mount())
@@ -214,7 +233,7 @@ func TestUnmountLeavesAnotherVolume(t *testing.T) {
 func TestLinks(t *testing.T) {
 	dir := t.TempDir()
 	for _, want := range []map[int]string{{0: "/dev/a", 1: "/dev/b"}, {0: "/dev/a", 1: "/dev/c"}, {1: "/dev/c"}, {}} {
-		err := Links(dir).Set("db", want)
+		_, err := Links(dir).Set("db", want)
 		got := map[int]string{}
 		for number := range 2 {
 			if target, err := os.Readlink(fmt.Sprint(dir, "/db/", number)); err == nil {
@@ -225,7 +244,8 @@ func TestLinks(t *testing.T) {
 			t.Errorf("links = %v, %v; want %v", got, err, want)
 		}
 	}
-	if files, _ := os.ReadDir(dir); len(files) > 0 || Links(dir).Set("../db", nil) == nil {
+	_, err := Links(dir).Set("../db", nil)
+	if files, _ := os.ReadDir(dir); len(files) > 0 || err == nil {
 		t.Errorf("%v remain, or a path was accepted as a name", files)
 	}
 }

@@ -26,6 +26,7 @@ const (
 type Volumes interface {
 	Devices() []agent.Device
 	Rescan(resource string)
+	SetMountProblems(byResource map[string]string)
 }
 
 // Supervisor mounts the volumes of a table after a boot, and grows their file systems.
@@ -104,6 +105,7 @@ func (sv *Supervisor) keepAll(ctx context.Context, now time.Time) error {
 	old := sv.states
 	sv.states = map[string]*state{}
 	var waiting []string
+	problems := map[string]string{}
 	for _, e := range entries {
 		s := old[e.key()]
 		if s == nil {
@@ -124,10 +126,14 @@ func (sv *Supervisor) keepAll(ctx context.Context, now time.Time) error {
 				sv.Log.Warn("cannot mount or grow a volume", "res", e.Resource, "path", e.Dir, "err", err)
 			}
 		}
+		if s.problem != "" {
+			problems[strings.ToLower(e.Resource)] = e.Dir + ": " + s.problem
+		}
 		if !s.mounted && e.Boot != sv.Table.Boot {
 			waiting = append(waiting, e.Dir)
 		}
 	}
+	sv.Volumes.SetMountProblems(problems)
 	for _, s := range old {
 		sv.Volumes.Rescan(s.resource)
 	}

@@ -83,7 +83,7 @@ type Config struct {
 	// Mounts holds the volumes that are mounted at boot. It is nil on a simulated host.
 	Mounts *mounts.Table
 	// SetLinks maintains the links to devices; see agent.Config.
-	SetLinks func(resource string, devices map[int]string) error
+	SetLinks func(resource string, devices map[int]string) (dir string, err error)
 	// Layers lists the layers that the agent manages. If it is nil, all layers are used.
 	Layers []layer.Layer
 	// Handlers lists the executables that DRBD may run in addition to those of drbd-utils.

@@ -164,6 +164,8 @@ type ResourceStatus struct {
 	// if it is not in use.
 	InUseSince *time.Time
 	Volumes    []VolumeStatus
+	// LinkDir and MountProblem are as in link.ResourceReport.
+	LinkDir, MountProblem string
 	// Since is when Progress last changed.
 	Since time.Time
 	// DRBD is the reported state of the DRBD resource; nil if the layer stack has no DRBD.

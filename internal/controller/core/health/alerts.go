@@ -30,6 +30,7 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 	if h.StandAlone {
 		f.addStandAlone(d)
 	}
+	f.checkMounts(d, h)
 	isWaiting := func(m member) bool {
 		return m.awaitsPeer() || (m.isReporting() && m.status.DRBD.AwaitsPeer && slices.Contains(h.Suspended, m.Node))
 	}

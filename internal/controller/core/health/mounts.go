@@ -1,0 +1,26 @@
+package health
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// checkMounts reports the mounts that nodes cannot keep. Applications would write to the directory beneath.
+func (f *Collector) checkMounts(d *model.Definition, h Health) {
+	for _, m := range h.members {
+		if !m.online || m.status == nil || m.status.MountProblem == "" {
+			continue
+		}
+		f.Add("mount "+m.Node+" "+d.Name, d.Name, func() v1.Alert {
+			return v1.Alert{
+				Kind:       v1.AlertFailed,
+				Severity:   v1.AlertWarning,
+				Node:       m.Node,
+				Message:    "The volume cannot be mounted, or its file system cannot grow.",
+				Cause:      m.status.MountProblem,
+				Correction: "Fix the cause. To stop the attempts, run 'holdfast volume unmount " + d.Name + "' there.",
+				Command:    "holdfast explain resource " + d.Name,
+			}
+		})
+	}
+}
