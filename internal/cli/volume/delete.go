@@ -56,6 +56,11 @@ func (ch Change) Confirm(
 	if v1.HasError(plan.RCs) {
 		return c.ShowProblems(plan.RCs)
 	}
+	for _, rc := range plan.RCs {
+		if rc.RetCode.IsWarning() {
+			consequence += " " + rc.Message
+		}
+	}
 	if err := c.Confirm(ctx, consequence); err != nil {
 		return err
 	}

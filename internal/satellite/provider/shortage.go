@@ -2,10 +2,6 @@ package provider
 
 import "fmt"
 
-// ThinLimitPercent is the usage at which a thin pool needs more space. Its trash is purged first, and only then is
-// it extended.
-const ThinLimitPercent = 80
-
 // ShortageError is wrapped by the error of a plan or a step for which a pool has too little free space.
 type ShortageError struct {
 	Pool string

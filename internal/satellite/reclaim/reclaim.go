@@ -145,16 +145,11 @@ func (t Trash) PollInterval(longest time.Duration) time.Duration {
 	return interval
 }
 
-// burstKiB is what fast writers can allocate until the satellite has noticed them and has purged.
-const burstKiB = 16 << 20
-
 // missingKiB returns how much a thin pool must free to be safe; it is not positive if the pool is safe.
 func (t Trash) missingKiB(p provider.Pool) int64 {
 	s := t.Observed.Pools[p.Name].Space
-	// The extra percent keeps rounding from leaving a pool at the limit at which it is extended.
-	const limit = provider.ThinLimitPercent - 1
-	headroom := max(s.TotalKiB*(100-limit)/100, min(burstKiB, s.TotalKiB/2, t.liveUsage(p).unallocatedKiB))
-	missing := headroom - s.FreeKiB
+	const limit = capability.TrashLimitPercent
+	missing := capability.TrashHeadroomKiB(s.TotalKiB, t.liveUsage(p).unallocatedKiB) - s.FreeKiB
 	if s.MetaPercent > limit {
 		// Metadata is roughly proportional to data.
 		missing = max(missing, 1, int64(float64(s.TotalKiB-s.FreeKiB)*(1-limit/s.MetaPercent)))

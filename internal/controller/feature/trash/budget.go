@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -32,6 +33,35 @@ func isOversized(w *model.World, r *model.Resource) bool {
 		}
 	}
 	return false
+}
+
+// hasHeadroom reports whether the pools of a replica, as last reported, are empty enough to keep it in the trash.
+func hasHeadroom(w *model.World, r *model.Resource) bool {
+	for pool := range usedKiB(w, r) {
+		p, exists := w.Pools.Get(r.Node, pool)
+		st, _ := w.PoolStatus.Get(r.Node, pool)
+		if !exists || st == nil || !st.Known || !capability.Of(p.Kind).Has(capability.Thin) {
+			continue
+		}
+		headroom := capability.TrashHeadroomKiB(st.TotalKiB, unallocatedKiB(w, p, r))
+		if st.FreeKiB < headroom || st.MetaPercent > capability.TrashLimitPercent {
+			return false
+		}
+	}
+	return true
+}
+
+// unallocatedKiB returns what the replicas in a pool, except one, can still allocate.
+func unallocatedKiB(w *model.World, p *model.Pool, except *model.Resource) (kib int64) {
+	for r := range w.ResourcesOn(p.Node) {
+		st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
+		for _, v := range r.Volumes {
+			if vs, _ := st.Volume(v.Number); r.UUID != except.UUID && model.Key(v.Pool) == model.Key(p.Name) {
+				kib += max(vs.UsableKiB-vs.AllocatedKiB, 0)
+			}
+		}
+	}
+	return kib
 }
 
 // enforceBudget purges disks in a pool until its trash is within the budget.

@@ -140,6 +140,29 @@ func TestWriterGetsTheSpaceWithoutTheController(t *testing.T) {
 	})
 }
 
+func TestPlanForeseesThatAFullPoolKeepsNothing(t *testing.T) {
+	for name, other := range map[string]struct {
+		sizeGiB, writtenGiB int64
+		isKept              bool
+	}{"room": {70, 60, true}, "above the limit": {85, 85, false}} {
+		run(t, func(c fixture) {
+			c.addPool(v1.ProviderKindFileThin)
+			c.spawn("bank", "old", 1)
+			c.write("old", 1)
+			c.spawn("shop", "other", other.sizeGiB)
+			c.write("other", other.writtenGiB)
+			time.Sleep(2 * time.Minute)
+			_, plan := c.Call("DELETE", "/v1/resource-definitions/old?dry_run=true", nil)
+			c.remove("old")
+			time.Sleep(time.Minute)
+			isPromised := strings.Contains(string(plan), "goes to the trash")
+			if isKept := c.World().Trash.Len() > 0; isKept != other.isKept || isPromised != isKept {
+				c.t.Errorf("%s: kept = %t, but the plan is %s", name, isKept, plan)
+			}
+		})
+	}
+}
+
 func TestThickPoolsOfferTheSpaceOfTheTrash(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindFile, v1.ProviderKindLvm, v1.ProviderKindZfs} {
 		run(t, func(c fixture) {

@@ -47,7 +47,17 @@ func Keep(tx *model.Tx, resource string) {
 	for _, r := range disks {
 		setEntry(tx, r, e.ID)
 	}
-	tx.Note(keptNotice(e))
+	// Only the nodes know their current usage, so they get the chance to keep the data in any case.
+	if slices.ContainsFunc(disks, func(r *model.Resource) bool { return hasHeadroom(before, r) }) {
+		tx.Note(keptNotice(e))
+	} else {
+		tx.Note(unlikelyNotice(e))
+	}
+}
+
+func unlikelyNotice(e *model.TrashEntry) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: "its storage pool is nearly full",
+		Message: "The trash is not expected to keep the data of resource '" + e.Definition.Name + "'."}
 }
 
 func keptNotice(e *model.TrashEntry) v1.ApiCallRc {
@@ -63,7 +73,9 @@ func notKeptNotice(resource, cause string) v1.ApiCallRc {
 
 // CorrectNotice replaces the notice of Keep in a response if the nodes have not kept all data of the new entry e.
 func CorrectNotice(w *model.World, e *model.TrashEntry, rcs []v1.ApiCallRc) {
-	i := slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool { return rc.Message == keptNotice(e).Message })
+	i := slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool {
+		return rc.Message == keptNotice(e).Message || rc.Message == unlikelyNotice(e).Message
+	})
 	now, ok := w.Trash.Get(e.ID)
 	if !ok {
 		now = &model.TrashEntry{}

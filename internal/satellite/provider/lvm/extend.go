@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const (
 	// extendAtPercent is the usage at which the data or the metadata of a thin pool is extended.
-	extendAtPercent = provider.ThinLimitPercent
+	extendAtPercent = capability.ThinLimitPercent
 	minExtensionKiB = 64 << 10
 	// maxMetadataExtensionKiB keeps a step well below LVM's limit of 16 GiB of metadata.
 	maxMetadataExtensionKiB = 1 << 20
