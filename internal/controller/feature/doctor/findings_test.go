@@ -47,6 +47,36 @@ func TestLossOfLastReplicaIsReported(t *testing.T) {
 	})
 }
 
+func TestLossOfOneSideOfASplitBrainIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := splitBrainPair(t, v1.ProviderKindZfsThin)
+		defer k.Close()
+		k.Node(k.victim).Disconnect()
+		time.Sleep(time.Minute)
+		_, plan := k.Call("DELETE", "/v1/nodes/"+k.victim+"/lost?dry_run=true", nil)
+		if !strings.Contains(string(plan), "Writes to 'data' may be lost") {
+			t.Errorf("the plan is %s", plan)
+		}
+	})
+}
+
+func TestNoLossIsReportedForConnectedOrDeletedReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 2)
+		defer c.Close()
+		c.Spawn("two", "data")
+		c.Spawn("two", "deleted")
+		c.Node("n1").Stop()
+		time.Sleep(time.Minute)
+		c.Must("DELETE", "/v1/resource-definitions/deleted", nil)
+		for _, rc := range c.Must("DELETE", "/v1/nodes/n1/lost", nil) {
+			if rc.RetCode.IsWarning() {
+				t.Errorf("unexpected warning %+v", rc)
+			}
+		}
+	})
+}
+
 // TestSatelliteErrorIsFinding checks that the doctor reports a replica whose satellite cannot apply the
 // desired state, even if its DRBD state is healthy.
 func TestSatelliteErrorIsFinding(t *testing.T) {

@@ -193,35 +193,6 @@ func removeLost(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return append([]v1.ApiCallRc{rc}, warnDataLoss(tx.Base(), lostReplicas)...), nil
 }
 
-// warnDataLoss returns a warning for the resources whose last UpToDate replica was on a lost node.
-func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc {
-	var names []string
-	for _, res := range lostReplicas {
-		survives := res.Diskless != model.Diskful || res.EBSInitiator
-		for o := range w.Resources.Under(res.Definition) {
-			remains := o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil
-			upToDate := o.DRBD == nil || replica.WasUpToDate(w, o)
-			if remains && upToDate {
-				survives = survives || replica.HoldSameData(w, res, o)
-			}
-			survives = survives || (remains && o.IsCopying())
-		}
-		if !survives {
-			names = append(names, "'"+res.Definition+"'")
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return []v1.ApiCallRc{{
-		RetCode: v1.WarnNotFound | v1.MaskNode | v1.MaskDelete,
-		Message: "No UpToDate replica remains of " + strings.Join(names, ", ") + ".",
-		Cause:   "The only replica that was known to have all data was on this node.",
-		Correction: "If the host or its disks are still readable, save the volumes before anything is wiped. " +
-			"Otherwise restore a backup.",
-	}}
-}
-
 // evacuate excludes a node from placement and starts moving its replicas to other nodes. A background task
 // continues the work.
 func evacuate(tx *model.Tx, r *route.Request, in *v1.NodeEvacuate) ([]v1.ApiCallRc, error) {
