@@ -100,13 +100,33 @@ func (m *mounter) mount(ctx context.Context) error {
 	if err == nil {
 		err = m.mountReplica(ctx, local, where)
 	}
+	if err == nil {
+		err = m.undoIfDoomed(ctx)
+	}
 	if err != nil && attaches {
 		m.warnUnlessDetached(m.detach(ctx))
 	}
-	if err == nil {
-		m.awaitUse(ctx, true)
-	}
 	return err
+}
+
+// undoIfDoomed unmounts a volume whose deletion or rollback was accepted while it was being mounted, because that
+// would discard all writes. Once the controller knows of the mount, it accepts neither.
+func (m *mounter) undoIfDoomed(ctx context.Context) error {
+	m.awaitUse(ctx, true)
+	local, _, err := m.replicas(ctx)
+	if err != nil {
+		fmt.Fprintf(m.Env.Err, "Warning: The controller has not confirmed the mount: %v\n", err)
+		return nil
+	}
+	if local != nil && !slices.Contains(local.Flags, "DELETE") {
+		return nil
+	}
+	if err := m.satellite(ctx, "unmount-volume"); err != nil {
+		fmt.Fprintln(m.Env.Err, "Warning: Do not write to the volume. It is deleted or rolled back once it is closed.")
+		return err
+	}
+	return cli.Exitf(cli.ExitAPI, "Error: '%[2]s' was unmounted again, because its deletion or rollback began at the "+
+		"same time. '%[1]s volume show %[2]s' shows its state.", m.Prog(), m.name)
 }
 
 // inspect checks that the volume can be mounted on this host. It returns the local replica, which may be nil.

@@ -19,6 +19,8 @@ type mountCluster struct {
 	local, other string
 	// failing is the subcommand of the satellite that fails.
 	failing string
+	// mounted replaces local once the volume has been mounted.
+	mounted string
 	log     []string
 }
 
@@ -54,6 +56,9 @@ func (c *mountCluster) satellite(_ context.Context, words []string) error {
 	if last := words[len(words)-1]; last == "--at-boot=false" {
 		c.log = append(c.log, last)
 	}
+	if words[0] == "mount-volume" && c.mounted != "" {
+		c.local = c.mounted
+	}
 	if words[0] == c.failing {
 		return cli.Exitf(1, "refused")
 	}
@@ -82,6 +87,8 @@ func TestMountRequests(t *testing.T) {
 		{mount, mountCluster{other: overDRBD, failing: "check-mount"}, "check-mount", "refused"},
 		{mount, mountCluster{other: overDRBD, failing: "mount-volume"},
 			"check-mount POST PUT mount-volume DELETE", "refused"},
+		{mount, mountCluster{local: overStorage, mounted: overStorage + `,"flags":["DELETE"]`},
+			"check-mount mount-volume unmount-volume", "deletion or rollback began"},
 		{mount, mountCluster{other: overStorage}, "", "Run the command on node 'there'"},
 		{mount, mountCluster{local: overDRBD, other: `"state":{"in_use":true}`}, "", "in use on node 'there'"},
 		{mount, mountCluster{local: overStorage + `,"flags":["INACTIVE"]`}, "check-mount", "not ready"},

@@ -114,7 +114,7 @@ func checkRollback(f *health.Collector, d *model.Definition) {
 	}
 	alert := v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Cause: cause,
 		Message:    "The rollback of " + d.Name + " to snapshot " + d.Rollback.Snapshot + " is waiting.",
-		Correction: "Fix the cause; the rollback then continues automatically.",
+		Correction: rollback.Correction(f.World, d),
 		Command:    "holdfast explain resource " + d.Name}
 	if d.Deleting != nil {
 		alert.Kind, alert.Severity, alert.Since = v1.AlertUnavailable, v1.AlertCritical, d.Deleting.UnixMilli()

@@ -104,14 +104,30 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 			Fix("Wait for it. To return to the previous data and lose any such writes, run 'snapshot rollback %s %s'.",
 				d.Name, d.Rollback.SafetySnapshot)
 	}
-	for r := range tx.Resources.Under(d.Name) {
-		if replica.IsOpen(tx.World, r) || snapshotting.MayBePrimary(tx.World, r) {
-			return operation.TooLateError(op, "its old replica on node '"+r.Node+"' has been opened since it began").
-				Fix("Copy what you need from that device before you close it. It is then deleted, with all writes "+
-					"since snapshot '%s'.", d.Rollback.SafetySnapshot)
-		}
+	if node := openedOn(tx.World, d); node != "" {
+		return operation.TooLateError(op, "its old replica on node '"+node+"' has been opened since it began").
+			Fix("%s", Correction(tx.World, d))
 	}
 	return Cancel(tx, d)
+}
+
+// openedOn returns a node on which a replica that the rollback deletes may be open, or "".
+func openedOn(w *model.World, d *model.Definition) string {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Deleting != nil && (replica.IsOpen(w, r) || snapshotting.MayBePrimary(w, r)) {
+			return r.Node
+		}
+	}
+	return ""
+}
+
+// Correction returns the advice for a rollback that is blocked.
+func Correction(w *model.World, d *model.Definition) string {
+	if openedOn(w, d) == "" {
+		return "Fix the cause; the rollback then continues automatically."
+	}
+	return "Copy what you need from that device before you close it. It is then deleted, with all writes " +
+		"since snapshot '" + d.Rollback.SafetySnapshot + "'."
 }
 
 func phase(w *model.World, op *model.Operation) string {

@@ -22,7 +22,7 @@ func waits(w *model.World, d *model.Definition) []operation.Wait {
 	switch blocked := BlockedReason(w, d); {
 	case blocked != "":
 		wait.Missing, wait.Reason = "the new replicas", blocked
-		wait.Correction = "Fix the cause; the rollback then continues automatically."
+		wait.Correction = Correction(w, d)
 	case d.Deleting != nil:
 		wait.Missing = "the deletion of the old replicas"
 		wait.Reason = "they are removed first; snapshot '" + d.Rollback.SafetySnapshot + "' preserves their data"
