@@ -217,6 +217,18 @@ func TestMissingMountIsReportedUntilItIsMade(t *testing.T) {
 	}
 }
 
+func TestHiddenFilesAreReported(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.mount())
+	f.boot()
+	f.must(os.WriteFile(filepath.Join(f.entry.Dir, "early"), nil, 0o600))
+	f.wantPass("mount", "resize2fs")
+	f.wantPass()
+	if !strings.Contains(f.problems["db"], "hides files") {
+		t.Errorf("problems = %q", f.problems)
+	}
+}
+
 func TestUnmountLeavesAnotherVolume(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.mount())

@@ -128,6 +128,8 @@ func (sv *Supervisor) keepAll(ctx context.Context, now time.Time) error {
 		}
 		if s.problem != "" {
 			problems[strings.ToLower(e.Resource)] = e.Dir + ": " + s.problem
+		} else if s.mounted && e.HidesFiles {
+			problems[strings.ToLower(e.Resource)] = e.Dir + ": " + hiddenFiles
 		}
 		if !s.mounted && e.Boot != sv.Table.Boot {
 			waiting = append(waiting, e.Dir)
@@ -176,6 +178,9 @@ func (sv *Supervisor) keep(ctx context.Context, e Entry, s *state, devices []age
 	s.grownKiB = d.UsableKiB
 	return nil
 }
+
+const hiddenFiles = "the volume hides files that were written to the directory while it was not mounted; " +
+	"unmount it, move them away, and mount it again"
 
 var (
 	errNotReady = errors.New("the volume is locked, or waits for its disk or its peers; it is mounted once it is ready")
@@ -232,6 +237,8 @@ func (sv *Supervisor) mountAfterBoot(ctx context.Context, e *Entry, d agent.Devi
 	case resolve(e.Dir) != e.Dir:
 		err = errors.New("the path has been replaced with a symbolic link")
 	default:
+		// Without the mount, a service that has started early would go on writing to the wrong file system.
+		e.HidesFiles = checkEmpty(e.Dir) != nil
 		err = sv.Table.mount(ctx, *e)
 	}
 	if err != nil {

@@ -38,6 +38,8 @@ type Entry struct {
 	// Boot is the last boot in which the entry was handled, and Device the volume's device in that boot.
 	Boot   string `json:"boot"`
 	Device string `json:"device"`
+	// HidesFiles is set if the directory was not empty when the volume was mounted after that boot.
+	HidesFiles bool `json:"hides_files,omitempty"`
 }
 
 func (e Entry) key() string { return fmt.Sprintf("%s.%d", strings.ToLower(e.Resource), e.Number) }

@@ -16,7 +16,7 @@ func (f *Collector) checkMounts(d *model.Definition, h Health) {
 				Kind:       v1.AlertFailed,
 				Severity:   v1.AlertWarning,
 				Node:       m.Node,
-				Message:    "The volume cannot be mounted, or its file system cannot grow.",
+				Message:    "The mount of the volume needs attention.",
 				Cause:      m.status.MountProblem,
 				Correction: "Fix the cause. To stop the attempts, run 'holdfast volume unmount " + d.Name + "' there.",
 				Command:    "holdfast explain resource " + d.Name,
