@@ -24,6 +24,11 @@ timeout 120 sh -c 'until [ "$(df --output=size -BM /srv/grown | tr -dc 0-9)" -gt
 spawn reused; holdfast volume mount reused /srv/reused; umount /srv/reused
 timeout 120 sh -c 'until holdfast resource-definition delete reused; do sleep 1; done'
 spawn reused; mkfs.ext4 -q /dev/holdfast/reused/0; sync`
+	// mountWithoutDisk mounts a volume on a node that has no disk of it.
+	mountWithoutDisk = `holdfast volume create far 64M --replicas 3; holdfast volume mount far /srv/far
+head -c 8M /dev/urandom | tee /root/data >/srv/far/data; holdfast volume unmount far
+holdfast resource delete n1 far; holdfast volume mount far /srv/far
+drbdsetup status far | grep -q '^  disk:Diskless'; cmp /root/data /srv/far/data; holdfast volume unmount far`
 	mountedAgain = `grep -qx 'written on n1' /srv/files/hello; mountpoint /srv/grown
 test "$(findmnt -no FSTYPE /var/lib/holdfast-pool)" = xfs; systemctl is-active holdfast-controller holdfast-satellite`
 	// removeNeighbors also restores the ssh server, which the reboot has stopped.
@@ -59,6 +64,7 @@ func oneHost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	if strings.TrimSpace(out) != "written on n1" {
 		t.Errorf("the tutorial's last command printed %q", out)
 	}
+	t.Log(mustShell(ctx, t, n, mountWithoutDisk))
 }
 
 func rebootOneHost(ctx context.Context, t *testing.T, c cluster) {
@@ -67,9 +73,6 @@ func rebootOneHost(ctx context.Context, t *testing.T, c cluster) {
 	t.Log(mustShell(ctx, t, n, mountNeighbors))
 	n.PowerOff()
 	noError(t, n.PowerOn(ctx))
-	c.await(ctx, t, "the mounts after the boot", func() (bool, string) {
-		out, err := n.Run(ctx, "bash", "-ec", mountedAgain)
-		return err == nil, out
-	})
+	c.awaitScript(ctx, t, n, "the mounts after the boot", mountedAgain)
 	t.Log(mustShell(ctx, t, n, removeNeighbors))
 }

@@ -39,6 +39,7 @@ func All() []Scenario {
 		{Name: "holdfast/install-cluster", Modules: drbd, Targets: release, Run: installCluster(1)},
 		{Name: "holdfast/install-three-controllers", Modules: drbd, Targets: release, Run: installCluster(3)},
 		{Name: "holdfast/one-host", Modules: drbd, Targets: release, Run: oneHost},
+		{Name: "holdfast/one-host-disk", Modules: drbd, Targets: release, Run: oneHostDisk},
 		{Name: "holdfast/how-to-guides", Modules: drbd, Targets: release, Unbounded: true, Run: howToGuides},
 		{Name: "holdfast/device-pools", Binaries: true, Run: devicePools},
 		{Name: "holdfast/zfs-pools", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsPools},
