@@ -1,8 +1,8 @@
 package v1
 
 import (
+	"net/netip"
 	"slices"
-	"strings"
 )
 
 // GatewayTarget is a resource that is exported over iSCSI, NFS or NVMe/TCP, in the format of version 2 of the
@@ -34,8 +34,45 @@ type GatewayTarget struct {
 // IsOpen reports whether the target admits every host of an IP version without credentials.
 func (t GatewayTarget) IsOpen() bool {
 	isUnlisted := len(t.AllowedInitiators)+len(t.AllowedIPs) == 0
-	listsAll := slices.ContainsFunc(t.AllowedIPs, func(network string) bool { return strings.HasSuffix(network, "/0") })
-	return t.Username == "" && (isUnlisted || listsAll)
+	var networks []netip.Prefix
+	for _, text := range t.AllowedIPs {
+		if p, err := netip.ParsePrefix(text); err == nil {
+			networks = append(networks, p.Masked())
+		}
+	}
+	return t.Username == "" && (isUnlisted || coverAnIPVersion(networks))
+}
+
+// coverAnIPVersion reports whether the networks together contain all IPv4 or all IPv6 addresses. It replaces the two
+// halves of a network with that network, starting with the smallest.
+func coverAnIPVersion(networks []netip.Prefix) bool {
+	const maxBits = 128
+	for bits := maxBits; bits > 0; bits-- {
+		halves := map[netip.Prefix]netip.Prefix{}
+		for _, p := range networks {
+			if p.Bits() != bits {
+				continue
+			}
+			whole := netip.PrefixFrom(p.Addr(), bits-1).Masked()
+			if other, ok := halves[whole]; ok && other != p {
+				networks = append(networks, whole)
+			}
+			halves[whole] = p
+		}
+	}
+	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Bits() == 0 })
+}
+
+// WidenedClients describes each entry of AllowedIPs that looks like one host but admits its whole network, such as
+// 10.0.0.5/24. The API accepts such entries, as LINSTOR Gateway does.
+func (t GatewayTarget) WidenedClients() (out []string) {
+	for _, text := range t.AllowedIPs {
+		if p, err := netip.ParsePrefix(text); err == nil && p != p.Masked() {
+			out = append(out, text+" admits the whole network "+p.Masked().String()+". For one host, write "+
+				netip.PrefixFrom(p.Addr(), p.Addr().BitLen()).String()+".")
+		}
+	}
+	return out
 }
 
 // GatewayVolume is a logical unit, namespace or export of a target.

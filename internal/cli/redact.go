@@ -17,15 +17,16 @@ var secretFields = []string{
 	"DrbdOptions/Net/shared-secret",
 }
 
-// urlPassword matches the user and password in a URL within a JSON string.
-var urlPassword = regexp.MustCompile(`(://[^/:@"]*):[^/"]*@`)
+// urlPassword matches the user and password in a URL within a JSON string. The address of a remote may lack the
+// scheme, and S3 keys contain slashes.
+var urlPassword = regexp.MustCompile(`("(?:endpoint|url)":"(?:\w+://)?[^/:@"]*):[^"]*@|(://[^/:@"]*):[^/"]*@`)
 
 // redact masks the secrets in a request body. A body without secrets is returned unchanged.
 func redact(path string, body []byte) string {
 	if strings.HasSuffix(path, "/encryption/passphrase") && len(body) > 0 && body[0] == '"' {
 		return `"` + redactedWord + `"`
 	}
-	body = urlPassword.ReplaceAll(body, []byte("$1:"+redactedWord+"@"))
+	body = urlPassword.ReplaceAll(body, []byte("$1$2:"+redactedWord+"@"))
 	bodyHasField := func(f string) bool { return strings.Contains(string(body), `"`+f+`"`) }
 	var v any
 	if !slices.ContainsFunc(secretFields, bodyHasField) || json.Unmarshal(body, &v) != nil || !maskSecrets(v) {

@@ -25,3 +25,11 @@ func TestRedact(t *testing.T) {
 		}
 	}
 }
+
+func TestRedactEndpoint(t *testing.T) {
+	for _, address := range []string{"u:sesame@host", "https://u:a/sesame@host"} {
+		if got := redact("/v1/remotes/s3", []byte(`{"endpoint":"`+address+`"}`)); strings.Contains(got, "sesame") {
+			t.Errorf("got %s", got)
+		}
+	}
+}

@@ -46,10 +46,20 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 		t.Password, _, err = c.Secret("password", "Initiator password: ")
 	case client.GatewayNFS:
 		t.Name, t.AllowedIPs = id, list("allowed-ips")
+		warnIfWidened(c, t)
 	case client.GatewayNVMe:
 		t.NQN = id
 	}
 	return t, err
+}
+
+func warnIfWidened(c *cli.Call, t v1.GatewayTarget) {
+	if c.IsLinstor() {
+		return
+	}
+	for _, text := range t.WidenedClients() {
+		c.Warnf("%s", text)
+	}
 }
 
 // warnIfOpen warns about a target without access control, which is the default of linstor-gateway.

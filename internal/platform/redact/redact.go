@@ -35,7 +35,9 @@ var (
 		`|[^\s,;"'\\]+)|(` + secretName + separator + `)(?:` + quoted + `|` + unquoted + `)`)
 	drbdSecret  = regexp.MustCompile(`(?i)(shared-secret\s+)("(?:[^"\\]|\\.)*"|[^\s;]+)`)
 	urlPassword = regexp.MustCompile(`(://[^/\s:@"']*:)[^/\s@"']+@`)
-	bearer      = regexp.MustCompile(`(?i)(\b(?:bearer|basic)\s+)[\w+/=.~-]{8,}`)
+	// userInfo also matches in an address that has no scheme, or a slash or an @ in its password.
+	userInfo = regexp.MustCompile(`(?s)^((?:\w+://)?(?:[^:@/]*:)?).*@`)
+	bearer   = regexp.MustCompile(`(?i)(\b(?:bearer|basic)\s+)[\w+/=.~-]{8,}`)
 )
 
 // Text returns text with its secrets masked.
@@ -63,6 +65,11 @@ func isSecretField(name string) bool {
 	return strings.Contains(name, "key") && keyName.MatchString(name)
 }
 
+// HasCredentials reports whether a field is an address whose value includes a user name or a password.
+func HasCredentials(field, value string) bool {
+	return strings.Contains(value, "@") && (strings.EqualFold(field, "endpoint") || strings.EqualFold(field, "url"))
+}
+
 // JSON returns v as indented JSON with its secrets masked.
 func JSON(v any) ([]byte, error) {
 	data, err := json.Marshal(v)
@@ -87,6 +94,9 @@ func Value(v any, maskAll bool) any {
 	case map[string]any:
 		for k := range v {
 			v[k] = Value(v[k], maskAll || isSecretField(k))
+			if address, ok := v[k].(string); ok && HasCredentials(k, address) {
+				v[k] = userInfo.ReplaceAllString(address, "${1}"+Masked+"@")
+			}
 		}
 	case string:
 		isBool := strings.EqualFold(v, "true") || strings.EqualFold(v, "false")

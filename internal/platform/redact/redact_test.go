@@ -65,3 +65,12 @@ func TestJSON(t *testing.T) {
 		t.Errorf("%v %s", err, got)
 	}
 }
+
+func TestPasswordInEndpoint(t *testing.T) {
+	for _, address := range []string{"http://u:sesame@host", "u:sesame@host", "https://u:a/b@sesame@host"} {
+		got, err := JSON(map[string]string{"endpoint": address})
+		if err != nil || strings.Contains(string(got), "sesame") || !strings.Contains(string(got), "@host") {
+			t.Errorf("%s: got %s, %v", address, got, err)
+		}
+	}
+}

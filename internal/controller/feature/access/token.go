@@ -135,7 +135,7 @@ func allowAddress(tx *model.Tx, t *model.Token) ([]v1.ApiCallRc, error) {
 func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	if in.Role == "" {
 		in.Role = authz.Administrator.String()
-		if len(in.ResourceGroups) > 0 {
+		if in.ResourceGroups != nil {
 			in.Role = authz.Operator.String()
 		} else if in.AddressOnly {
 			in.Role = authz.Platform.String()
@@ -146,7 +146,9 @@ func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 		return "", invalidFieldError("role", err,
 			"Use receiver, reader, pool-creator, platform, operator, provisioner or administrator.")
 	}
-	if err := authz.CheckRole(role, in.ResourceGroups, len(in.ResourceGroups) > 0); err != nil {
+	// An empty list, as from a filter that matched nothing, must not give an operator all groups.
+	isLimited := len(in.ResourceGroups) > 0 || (in.ResourceGroups != nil && role == authz.Operator)
+	if err := authz.CheckRole(role, in.ResourceGroups, isLimited); err != nil {
 		return "", invalidFieldError("resource_groups", err,
 			"Specify resource groups for a receiver, optionally for an operator, and for no other role.")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/redact"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -45,6 +46,11 @@ type Field struct {
 	Options []Option
 	// Error describes why the value is not valid.
 	Error string
+}
+
+// isSecret reports whether the submitted value of the field must not appear in any page.
+func (f Field) isSecret(v url.Values) bool {
+	return f.Kind == "password" || redact.HasCredentials(f.Name, v.Get(f.Name))
 }
 
 // Option is a selectable value of a field.
@@ -128,7 +134,7 @@ func (a Action) Form(f Facts, v url.Values) ActionPage {
 			continue
 		}
 		// A field that the user left empty stays empty, even if that differs from the current value.
-		if got := v[field.Name]; len(got) > 0 && field.Kind != "password" {
+		if got := v[field.Name]; len(got) > 0 && !field.isSecret(v) {
 			field.Value = got[0]
 		}
 		out.Fields = append(out.Fields, field)
@@ -183,7 +189,7 @@ const maxCalls = 200
 func (a Action) SecretFields(f Facts, v url.Values) []string {
 	var out []string
 	for _, field := range a.Fields(f, v) {
-		if field.Kind == "password" {
+		if field.isSecret(v) {
 			out = append(out, field.Name)
 		}
 	}

@@ -49,6 +49,9 @@ func (o *options) setClients(kind model.TargetKind, t *v1.GatewayTarget) {
 		t.AllowedInitiators, o.args = clients, append(o.args, "--allowed-initiators", strings.Join(clients, ","))
 	case kind == model.TargetNFS:
 		t.AllowedIPs, o.args = clients, append(o.args, "--allowed-ips", strings.Join(clients, ","))
+		for _, text := range t.WidenedClients() {
+			reject("clients", text)
+		}
 	}
 }
 

@@ -31,8 +31,13 @@ func addTokenAction() Action {
 				o.args = append(append(o.args, "--resource-groups"), body.ResourceGroups...)
 			}
 			// The role is required, because the API's default is administrator.
+			invalid := checkRequired(v, "description", "role")
+			if v.Get("groups") != "" && len(body.ResourceGroups) == 0 {
+				invalid = append(invalid, FieldError{"groups",
+					"This names no resource group. Enter one, or empty the field for a token without restriction."})
+			}
 			return Call{Method: "POST", Path: apiPath("controller", "auth", "token"), Body: body,
-				Command: commandLine(o.args...)}, checkRequired(v, "description", "role")
+				Command: commandLine(o.args...)}, invalid
 		},
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/redact"
 )
 
 // commandLine formats a command line that can be pasted into a shell.
@@ -23,11 +25,14 @@ func commandLine(args ...string) string {
 // safeToPaste reports whether the values of a form keep their meaning on a command line. A link from an
 // attacker can prefill a form, and quoting does not prevent every attack: a command treats a word that starts
 // with a dash as an option, a terminal interprets control characters, and some shells interpret a backslash
-// inside quotes.
+// inside quotes. A password in an address would end up in the page and in the history of the shell.
 func safeToPaste(form url.Values) bool {
 	for field, values := range form {
 		for _, value := range values {
 			if strings.ContainsFunc(value, func(c rune) bool { return !unicode.IsPrint(c) || c == '\\' }) {
+				return false
+			}
+			if redact.HasCredentials(field, value) {
 				return false
 			}
 			// A property value follows the end-of-options marker. Other fields may be lists.

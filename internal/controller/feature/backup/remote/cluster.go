@@ -199,6 +199,9 @@ func IsLocal(w *model.World, r *model.Remote) bool {
 
 // controllerURL validates the address of another cluster's controller and adds the default scheme and port.
 func controllerURL(s string) (string, error) {
+	if err := checkNoCredentials("url", s); err != nil {
+		return "", err
+	}
 	full := s
 	if !strings.Contains(s, "://") {
 		full = "http://" + s
@@ -214,6 +217,17 @@ func controllerURL(s string) (string, error) {
 	}
 	u.Path = ""
 	return u.String(), nil
+}
+
+// checkNoCredentials must precede the checks that quote an address. It does not parse the address, because a password
+// may make it invalid.
+func checkNoCredentials(field, address string) error {
+	if !strings.Contains(address, "@") {
+		return nil
+	}
+	return apierror.New(v1.FailInvalidBackupConfig, "The address of the remote is not valid.").
+		Because("field '%s' contains a user name or a password", field).
+		Fix("Omit everything up to the @; credentials have their own fields.")
 }
 
 // isBaseURL reports whether u is an HTTP or HTTPS URL with a host but no path, query or user.

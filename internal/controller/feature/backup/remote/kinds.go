@@ -68,6 +68,9 @@ func putEBS(tx *model.Tx, r *route.Request, in *v1.EbsRemote) ([]v1.ApiCallRc, e
 	if err := setFields(created, field{"availability_zone", in.AvailabilityZone, &next.Zone}); err != nil {
 		return nil, err
 	}
+	if err := checkNoCredentials("endpoint", in.Endpoint); err != nil {
+		return nil, err
+	}
 	if zone := next.Zone; created && in.Region == "" && len(zone) > 1 {
 		next.Region = zone[:len(zone)-1] // eu-central-1a is in eu-central-1
 	}

@@ -50,6 +50,7 @@ func putS3(tx *model.Tx, r *route.Request, in *v1.S3Remote) ([]v1.ApiCallRc, err
 func setS3Fields(next *model.Remote, in *v1.S3Remote, isNew bool) error {
 	err := setFields(isNew, field{"endpoint", in.Endpoint, &next.Endpoint}, field{"bucket", in.Bucket, &next.Bucket},
 		field{"region", in.Region, &next.Region})
+	err = cmp.Or(checkNoCredentials("endpoint", in.Endpoint), err)
 	if err := cmp.Or(err, setLimits(next, in.RemoteLimits), setOptions(&next.Options, in.S3Options)); err != nil {
 		return err
 	}
