@@ -208,3 +208,16 @@ func TestAdoptLinstorExport(t *testing.T) {
 		t.Errorf("inspect of the LINSTOR export: exit code %d\n%s%s", code, out, errOut)
 	}
 }
+
+func TestClusterInitExitCodes(t *testing.T) {
+	for options, want := range map[string]int{
+		"--local --controllers 3":             2,
+		"--local --nodes a,b":                 2,
+		"--local --ssh false --release /nope": 2,
+		"--nodes a --ssh false":               1,
+	} {
+		if code, _, out := runCommand(t, strings.Fields("cluster init "+options)...); code != want {
+			t.Errorf("%s: exit code %d, want %d: %s", options, code, want, out)
+		}
+	}
+}

@@ -28,24 +28,35 @@ import (
 const clusterUsage = `usage: holdfast-controller cluster init {--nodes HOST,... | --local} [options]
 Installs a cluster over ssh, or on this host. 'holdfast cluster init --help' describes the options.`
 
+// The exit codes of "cluster init" are those of the holdfast command, which passes them on.
+const (
+	exitInitFailed = 1
+	exitInitUsage  = 2
+)
+
 // Cluster implements the "cluster" subcommand: "init", and "relay", which init runs on the first host.
 func Cluster(st daemon.Streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	run := func(ctx context.Context) error { return relay(ctx, st) }
-	if len(args) != 1 || args[0] != "relay" {
-		installer, err := parseClusterArgs(ctx, st, args)
-		if errors.Is(err, flag.ErrHelp) {
-			fmt.Fprintln(st.Out, clusterUsage)
-			return daemon.ExitOK
+	if len(args) == 1 && args[0] == "relay" {
+		if err := relay(ctx, st); err != nil {
+			return daemon.Fail(st.Err, daemon.ExitCritical, "holdfast cluster", err)
 		}
-		if err != nil {
-			return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, fmt.Errorf("%w\n%s", err, clusterUsage))
-		}
-		run = installer.Run
+		return daemon.ExitOK
 	}
-	if err := run(ctx); err != nil {
-		return daemon.Fail(st.Err, daemon.ExitCritical, "holdfast cluster", err)
+	installer, err := parseClusterArgs(ctx, st, args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprintln(st.Out, clusterUsage)
+		return daemon.ExitOK
+	}
+	if err != nil {
+		return daemon.Fail(st.Err, exitInitUsage, binaryName, fmt.Errorf("%w\n%s", err, clusterUsage))
+	}
+	if err := installer.Validate(); err != nil {
+		return daemon.Fail(st.Err, exitInitUsage, "holdfast cluster", err)
+	}
+	if err := installer.Run(ctx); err != nil {
+		return daemon.Fail(st.Err, exitInitFailed, "holdfast cluster", err)
 	}
 	return daemon.ExitOK
 }

@@ -91,13 +91,22 @@ func (in *Installer) Run(ctx context.Context) (err error) {
 	for i, s := range steps {
 		fmt.Fprintf(in.Out, "[%d/%d] %s\n", i+1, len(steps), s.title)
 		if err := s.run(ctx); err != nil {
-			return apierror.New(v1.FailUnknownError, "%s failed.", s.title).Because("%s", describe(err)).
-				Fix("Fix the problem and run the same command again to resume. %s on a host shows its logs.",
-					in.first().logCommand())
+			return in.stepError(s, err)
 		}
 	}
 	in.printNextSteps()
 	return nil
+}
+
+func (in *Installer) stepError(s step, err error) error {
+	failure := apierror.New(v1.FailUnknownError, "%s failed.", s.title).Because("%s", describe(err))
+	// Without systemd, the command also runs at boot, where this failure must not read like an outage.
+	if s.title == verifyLocalTitle && in.first().report.Cluster != "" {
+		return failure.Fix("Only the test volume has failed. The controller and the satellite are running, and " +
+			"existing volumes are mounted as usual. 'holdfast status' shows problems such as a full pool.")
+	}
+	return failure.Fix("Fix the problem and run the same command again to resume. %s on a host shows its logs.",
+		in.first().logCommand())
 }
 
 func (in *Installer) steps() []step {

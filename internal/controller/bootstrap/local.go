@@ -92,6 +92,8 @@ func localProblem(h *host) string {
 	return ""
 }
 
+const verifyLocalTitle = "Verifying it with a test volume"
+
 func (in *Installer) localSteps() []step {
 	return []step{
 		{"Starting the controller", func(ctx context.Context) error {
@@ -102,7 +104,7 @@ func (in *Installer) localSteps() []step {
 		}},
 		{"Starting the satellite", in.joinNodes},
 		{"Preparing the storage pool", in.createStorage},
-		{"Verifying it with a test volume", in.verify},
+		{verifyLocalTitle, in.verify},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -141,5 +142,17 @@ func TestChangesToExistingObjects(t *testing.T) {
 				t.Errorf("changes = %q, %v; want %q", got, err, tc.want)
 			}
 		})
+	}
+}
+
+func TestFailedTestVolumeOfExistingCluster(t *testing.T) {
+	in := Installer{Options: Options{Local: true}, hosts: []*host{{}}}
+	in.first().report.Cluster = "id"
+	steps := in.steps()
+	for i, s := range steps {
+		got, _ := apierror.As(in.stepError(s, io.EOF))
+		if strings.Contains(got.Correction, "are running") != (i == len(steps)-1) {
+			t.Errorf("%s: %s", s.title, got.Correction)
+		}
 	}
 }

@@ -27,6 +27,12 @@ type Options struct {
 
 var deviceSyntax = regexp.MustCompile(`^/dev/[\w/.:+@-]+$`)
 
+// Validate returns an error if the options are invalid on any host.
+func (o Options) Validate() error {
+	_, err := o.parseHosts()
+	return err
+}
+
 // parseHosts validates the options and returns the hosts that they describe.
 func (o Options) parseHosts() ([]*host, error) {
 	if o.Local {
