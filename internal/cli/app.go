@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"slices"
 	"strings"
 	"syscall"
@@ -242,6 +243,7 @@ func (a *App) withCommandList(err error) error {
 
 // reportResult prints err, if it is not nil, and returns the corresponding exit code.
 func (a *App) reportResult(c *Call, err error) int {
+	err = a.explainNoController(err)
 	var exit *Exit
 	var usage *args.Error
 	var api *client.APIError
@@ -286,4 +288,22 @@ func (a *App) reportResult(c *Call, err error) int {
 		fmt.Fprintf(a.Env.Err, "Error: %s\n", err)
 		return ExitUnknown
 	}
+}
+
+// explainNoController adds a correction if no controller runs on this host, which is what a new user sees first.
+func (a *App) explainNoController(err error) error {
+	connect, ok := errors.AsType[*client.ConnectError](err)
+	if !ok || IsLinstor(a.Prog) || len(connect.Attempts) != 1 || !errors.Is(err, syscall.ECONNREFUSED) {
+		return err
+	}
+	dial, ok := errors.AsType[*net.OpError](err)
+	if !ok {
+		return err
+	}
+	if address, ok := dial.Addr.(*net.TCPAddr); !ok || !address.IP.IsLoopback() {
+		return err
+	}
+	return Exitf(ExitConnection, "Error: %[1]s%[2]sSet up this host with 'sudo %[3]s cluster init --local', start its "+
+		"controller with 'sudo systemctl start holdfast-controller', or name another host with --controllers HOST.",
+		connect, CorrectionPrefix, a.Prog)
 }

@@ -37,6 +37,8 @@ import (
 type Command struct {
 	Name    string
 	Aliases []string
+	// SuggestFor lists words that do not select the command, but for which the error suggests it.
+	SuggestFor []string
 	// Short is a one-sentence description for the help.
 	Short  string
 	Hidden bool
@@ -98,6 +100,9 @@ func similarCommand(list []*Command, word string) (name string) {
 	// Swapping two letters counts as two edits. In a very short word, two edits could produce any name.
 	best := min(3, len(word)-1)
 	for _, c := range visibleCommands(list) {
+		if slices.Contains(c.SuggestFor, word) {
+			return c.Name
+		}
 		if d := spelling.Distance(strings.ToLower(word), c.Name, best); d < best {
 			name, best = c.Name, d
 		}

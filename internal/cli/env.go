@@ -18,6 +18,8 @@ type Env struct {
 	Environ  []string
 	// OutTTY and InTTY report whether the output and the input are terminals.
 	OutTTY, InTTY bool
+	// Unprivileged reports whether the user is not root.
+	Unprivileged bool
 	// UTF8 reports whether tables may use UTF-8 characters.
 	UTF8 bool
 	// Width is the width of the terminal, or 80 if it is unknown.

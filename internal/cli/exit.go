@@ -17,6 +17,9 @@ const (
 	ExitReply        = 22
 )
 
+// CorrectionPrefix separates the problem from the correction in the message of an Exit.
+const CorrectionPrefix = "\n  Correction: "
+
 // Exit is an error that ends a command with an exit code. Msg, if not empty, is printed to standard error.
 type Exit struct {
 	Code int

@@ -145,7 +145,11 @@ func (c *Call) writeReply(w io.Writer, rc v1.ApiCallRc) {
 	if hasOnlyUUID(rc) {
 		rc.Details = ""
 	}
-	for _, part := range [][2]string{{"Cause: ", rc.Cause}, {"Correction: ", rc.Correction}, {"", rc.Details}} {
+	parts := [][2]string{{"Cause: ", rc.Cause}, {"Correction: ", rc.Correction}, {"", rc.Details}}
+	if severityOf(rc) == "success" { // there is nothing to correct, so it is advice
+		parts[1], parts[2] = parts[2], [2]string{"", rc.Correction}
+	}
+	for _, part := range parts {
 		if part[1] != "" {
 			fmt.Fprintf(w, "  %s%s\n", part[0], strings.ReplaceAll(strings.TrimSpace(part[1]), "\n", "\n  "))
 		}

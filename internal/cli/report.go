@@ -82,5 +82,6 @@ func (r *report) addFailure(err error) {
 	if exit, ok := errors.AsType[*Exit](err); ok && exit.Msg == "" {
 		return // the messages or the result have the cause
 	}
-	r.add(v1.ApiCallRc{RetCode: v1.MaskError, Message: strings.TrimPrefix(err.Error(), "Error: ")})
+	text, correction, _ := strings.Cut(strings.TrimPrefix(err.Error(), "Error: "), CorrectionPrefix)
+	r.add(v1.ApiCallRc{RetCode: v1.MaskError, Message: text, Correction: correction})
 }

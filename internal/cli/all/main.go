@@ -61,6 +61,7 @@ func environment(ctx context.Context) cli.Env {
 		In:            os.Stdin,
 		Getenv:        os.Getenv,
 		Environ:       os.Environ(),
+		Unprivileged:  os.Geteuid() != 0,
 		OutTTY:        tty,
 		InTTY:         term.IsTerminal(int(os.Stdin.Fd())),
 		UTF8:          tty && cli.UTF8Locale(os.Getenv),

@@ -84,7 +84,8 @@ func (p *parser) isOption(w string) bool {
 	if a, _, _, err := p.find(w); err != nil || a != nil {
 		return true
 	}
-	if isNegativeNumber(w) && !p.spec.hasNumberOption() {
+	isSize := p.spec.NegativeSizes && isNegativeNumber(w[:2])
+	if (isSize || isNegativeNumber(w)) && !p.spec.hasNumberOption() {
 		return false
 	}
 	return !strings.Contains(w, " ")

@@ -19,6 +19,8 @@ type Spec struct {
 	Global *Spec
 	// StopAtPositional ends parsing at the first positional. Parse returns the remaining words.
 	StopAtPositional bool
+	// NegativeSizes makes a word such as -100M a value, so that the command can explain why it refuses it.
+	NegativeSizes bool
 
 	args []*Arg
 }

@@ -61,7 +61,11 @@ func show(c *cli.Call, nodes []v1.Node) error {
 		if n.Unauthenticated {
 			unauthenticated = append(unauthenticated, n.Name)
 		}
-		t.Row(append(append(cells, stateCell(n, anyEviction)), c.PropCells(n.Props)...)...)
+		state := stateCell(n, anyEviction)
+		if n.Props[v1.PropSimulated] == "true" && !c.IsLinstor() {
+			state.Text += " (simulated)"
+		}
+		t.Row(append(append(cells, state), c.PropCells(n.Props)...)...)
 	}
 	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err

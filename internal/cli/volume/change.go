@@ -57,9 +57,10 @@ func (ch Change) Apply(ctx context.Context, c *cli.Call, api *client.Client) err
 
 // send reports whether the change has taken effect. If it has not, the reason has been printed or is the error.
 func (ch *Change) send(ctx context.Context, c *cli.Call, api *client.Client) (isDone bool, err error) {
+	defer func() { err = ch.rewordInterrupt(c, err) }()
 	wait := !c.Args.Bool("no-wait")
 	c.ShowProgress(ch.Doing + " " + ch.Subject + " ...")
-	reply, err := ch.Send(c.Opts(client.Wait(wait))...)
+	reply, err := ch.request(ctx, c, api, c.Opts(client.Wait(wait))...)
 	c.ShowProgress("")
 	if err != nil || c.Globals.DryRun || c.Globals.Curl {
 		return false, c.ShowChange(reply, err)
@@ -168,5 +169,5 @@ func withAPI(run func(context.Context, *cli.Call, *client.Client) error) func(co
 
 // refuse returns an error for arguments that do not fit the volume or the cluster.
 func refuse(problem, correction string, a ...any) error {
-	return cli.Usagef("Error: %s", fmt.Sprintf(problem+"\n  Correction: "+correction, a...))
+	return cli.Usagef("Error: %s", fmt.Sprintf(problem+cli.CorrectionPrefix+correction, a...))
 }

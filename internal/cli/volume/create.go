@@ -41,7 +41,7 @@ func runCreate(ctx context.Context, c *cli.Call, api *client.Client) error {
 	if err != nil {
 		return err
 	}
-	filter, err := placementFor(group, cli.FlexInt(c, "replicas"), c.Args.Bool("encrypted"))
+	filter, err := placementFor(ctx, api, group, cli.FlexInt(c, "replicas"), c.Args.Bool("encrypted"))
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,9 @@ func runCreate(ctx context.Context, c *cli.Call, api *client.Client) error {
 
 // placementFor returns the settings that override those of the group. It refuses two results that a spawn accepts: a
 // volume without disks, and one whose disks do not replicate to each other.
-func placementFor(group v1.ResourceGroup, replicas *v1.FlexInt, isEncrypted bool) (*v1.AutoSelectFilter, error) {
+func placementFor(
+	ctx context.Context, api *client.Client, group v1.ResourceGroup, replicas *v1.FlexInt, isEncrypted bool,
+) (*v1.AutoSelectFilter, error) {
 	var defaults v1.AutoSelectFilter
 	if group.SelectFilter != nil {
 		defaults = *group.SelectFilter
@@ -75,6 +77,10 @@ func placementFor(group v1.ResourceGroup, replicas *v1.FlexInt, isEncrypted bool
 	case count == nil || *count < 1:
 		return nil, refuse("Resource group '%s' has no number of replicas.", "Add --replicas N.", group.Name)
 	case *count > 1 && !slices.Contains(stack, string(v1.LayerTypeDrbd)):
+		if cause := nodeShortage(ctx, api, int(*count)); cause != "" {
+			return nil, refuse("The volume cannot have %d replicas: %s, and resource group '%s' has no DRBD layer.",
+				"Use --replicas 1.", *count, cause, group.Name)
+		}
 		return nil, refuse("The volume cannot have %d replicas: resource group '%s' has no DRBD layer.",
 			"Use --replicas 1, or choose a group with DRBD with --group.", *count, group.Name)
 	}

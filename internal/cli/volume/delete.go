@@ -49,7 +49,7 @@ func (ch Change) Confirm(
 	if !c.MustConfirm() {
 		return nil
 	}
-	plan, err := ch.Send(client.DryRun())
+	plan, err := ch.request(ctx, c, api, client.DryRun())
 	if err != nil {
 		return err
 	}

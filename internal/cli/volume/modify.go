@@ -10,10 +10,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
+const keyProtection = "Holdfast/DeleteProtection"
+
 func resize() *cli.Command {
 	return &cli.Command{
 		Name: "resize", Short: "Grows a volume, which may be in use.", Native: true,
+		SuggestFor: []string{"grow", "extend", "expand"},
 		Args: func(s *args.Spec) {
+			s.NegativeSizes = true
 			DeclareNoWait(s)
 			s.Pos("name", nameHelp)
 			s.Pos("size", "new size, such as 40G, or an increase, such as +10G")
@@ -24,6 +28,10 @@ func resize() *cli.Command {
 
 func runResize(ctx context.Context, c *cli.Call, api *client.Client) error {
 	name := c.Args.Str("name")
+	if strings.HasPrefix(c.Args.Str("size"), "-") {
+		return refuse("Volumes cannot shrink: the end of a volume may contain data.",
+			"Copy the data to a smaller volume.")
+	}
 	text, isIncrease := strings.CutPrefix(c.Args.Str("size"), "+")
 	sizeKiB, err := cli.ParseSizeArg(text)
 	if err != nil {
@@ -78,7 +86,6 @@ func set() *cli.Command {
 }
 
 func modification(c *cli.Call) (v1.ResourceDefinitionModify, error) {
-	const keyProtection = "Holdfast/DeleteProtection"
 	in := v1.ResourceDefinitionModify{ReplicaCount: c.Args.Int32("replicas"), ResourceGroup: c.Args.Str("group"),
 		OverrideProps: map[string]string{}}
 	for _, property := range c.Args.List("property") {

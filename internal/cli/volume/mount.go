@@ -80,6 +80,10 @@ func (m *mounter) satellite(ctx context.Context, command string, options ...stri
 }
 
 func (m *mounter) mount(ctx context.Context) error {
+	// The controller would otherwise be the first to refuse, and ask for a token that does not help.
+	if m.Env.Unprivileged {
+		return cli.Exitf(cli.ExitUnknown, "Error: Mounting needs root. Run the command with sudo.")
+	}
 	local, err := m.inspect(ctx)
 	if err != nil {
 		return err
@@ -133,7 +137,7 @@ func (m *mounter) undoIfDoomed(ctx context.Context) error {
 func (m *mounter) inspect(ctx context.Context) (*v1.ResourceWithVolumes, error) {
 	definition, err := m.api.ResourceDefinitions.Get(ctx, m.name)
 	if client.IsNotFound(err) {
-		return nil, cli.Exitf(cli.ExitNotFound, "Error: There is no volume '%s'. '%s volume list' shows the volumes.",
+		return nil, cli.Exitf(cli.ExitAPI, "Error: There is no volume '%s'. '%s volume list' shows the volumes.",
 			m.name, m.Prog())
 	}
 	if err != nil {
@@ -242,7 +246,7 @@ func (m *mounter) attach(ctx context.Context) (*v1.ResourceWithVolumes, error) {
 			v1.ResourceModify{OverrideProps: map[string]string{propAttached: "true"}})
 	}
 	if err != nil {
-		return nil, err
+		return nil, m.rewordAttach(err)
 	}
 	local, _, err := m.replicas(ctx)
 	return local, err

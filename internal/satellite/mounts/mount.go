@@ -1,12 +1,14 @@
 package mounts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -127,7 +129,7 @@ func (t Table) Unmount(ctx context.Context, e Entry) (Entry, error) {
 	entries, err := t.entries()
 	i := slices.IndexFunc(entries, func(other Entry) bool { return other.key() == e.key() })
 	if i < 0 {
-		return e, errors.Join(unknown, err)
+		return e, errors.Join(cmp.Or(explainDirectory(e.Resource, entries), unknown), err)
 	}
 	e = entries[i]
 	if err := t.unmount(ctx, e); err != nil {
@@ -151,4 +153,18 @@ func (t Table) unmount(ctx context.Context, e Entry) error {
 		return fmt.Errorf("%w; stop the processes that use it, which 'fuser -vm %s' lists", err, e.Dir)
 	}
 	return nil
+}
+
+// explainDirectory returns an error if the user has named a mount point instead of its volume.
+func explainDirectory(word string, entries []Entry) error {
+	dir, err := filepath.Abs(word)
+	i := slices.IndexFunc(entries, func(e Entry) bool { return e.Dir == resolve(dir) })
+	if err != nil || i < 0 {
+		return nil
+	}
+	command := "holdfast volume unmount " + entries[i].Resource
+	if entries[i].Number != 0 {
+		command += fmt.Sprint(" --volume-number ", entries[i].Number)
+	}
+	return fmt.Errorf("%s is a directory; name its volume: '%s'", word, command)
 }

@@ -242,6 +242,15 @@ func TestUnmountLeavesAnotherVolume(t *testing.T) {
 	}
 }
 
+func TestUnmountOfDirectoryNamesTheVolume(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.mount())
+	_, err := f.sv.Table.Unmount(t.Context(), Entry{Resource: f.entry.Dir + "/"})
+	if err == nil || !strings.Contains(err.Error(), "'holdfast volume unmount db'") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestLinks(t *testing.T) {
 	dir := t.TempDir()
 	for _, want := range []map[int]string{{0: "/dev/a", 1: "/dev/b"}, {0: "/dev/a", 1: "/dev/c"}, {1: "/dev/c"}, {}} {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
@@ -104,6 +105,10 @@ func Move(tx *model.Tx, d *model.Definition, node string, in v1.MoveRequest) ([]
 			Fix("Specify only one of them.")
 	case in.ToNode != "" && node == "":
 		return nil, refuse.Because("field 'to_node' needs the node whose disk moves").Fix("Specify that node.")
+	case in.ToNode != "":
+		if _, err := apicall.FindNode(tx.World, in.ToNode); err != nil {
+			return nil, err
+		}
 	}
 	p := newPlanner(tx)
 	for _, r := range disksToMove(tx.World, d, node, in.ToPool) {
