@@ -119,11 +119,12 @@ type BackupRestore struct {
 	StorPoolMap   map[string]string `json:"stor_pool_map,omitempty"`
 	TargetRscName string            `json:"target_rsc_name"`
 	Passphrase    string            `json:"passphrase,omitempty"`
-	NodeName      string            `json:"node_name"`
-	DownloadOnly  bool              `json:"download_only,omitempty"`
-	ForceRestore  bool              `json:"force_restore,omitempty"`
-	DstRscGrp     string            `json:"dst_rsc_grp,omitempty"`
-	ForceMvRscGrp bool              `json:"force_mv_rsc_grp,omitempty"`
+	// NodeName may be empty without ForceRestore. The controller then chooses a node that has the storage pools.
+	NodeName      string `json:"node_name"`
+	DownloadOnly  bool   `json:"download_only,omitempty"`
+	ForceRestore  bool   `json:"force_restore,omitempty"`
+	DstRscGrp     string `json:"dst_rsc_grp,omitempty"`
+	ForceMvRscGrp bool   `json:"force_mv_rsc_grp,omitempty"`
 }
 
 // BackupRestoreAll restores the newest usable backup of each resource under its original name. It skips the

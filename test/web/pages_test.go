@@ -97,7 +97,7 @@ func TestChangeRequiresCurrentPlan(t *testing.T) {
 	}
 	form := url.Values{"volume": {"web"}, "size": {"2G"}}
 	plan := visit(s, "POST", "/do/grow", form).Body.String()
-	for _, want := range []string{"Planned changes", "holdfast volume-definition set-size web 0 2GiB"} {
+	for _, want := range []string{"Planned changes", "holdfast volume resize web 2GiB"} {
 		if !strings.Contains(plan, want) {
 			t.Errorf("the plan does not contain %q: %s", want, plan)
 		}

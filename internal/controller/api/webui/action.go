@@ -66,7 +66,7 @@ func (s *Site) serveAction(w http.ResponseWriter, r *http.Request) {
 		p.ConcurrentChanges = page.ChangesSince(f.World, journal, r.Form, revision)
 	}
 	if r.Method == http.MethodPost || !p.HasInputs() {
-		s.planAndExecute(r, a, &p)
+		s.planAndExecute(r, f, a, &p)
 	}
 	status := http.StatusOK
 	if len(p.Errors) > 0 && len(p.Results) == 0 {
@@ -85,8 +85,8 @@ func sectionOf(href string) string {
 }
 
 // planAndExecute plans an action, and executes it if the user has confirmed a plan that is still current.
-func (s *Site) planAndExecute(r *http.Request, a page.Action, p *page.ActionPage) {
-	calls, invalid := a.Calls(r.Form)
+func (s *Site) planAndExecute(r *http.Request, f page.Facts, a page.Action, p *page.ActionPage) {
+	calls, invalid := a.Calls(f, r.Form)
 	if len(invalid) > 0 {
 		p.SetFieldErrors(invalid)
 		return

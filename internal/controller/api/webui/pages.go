@@ -212,3 +212,8 @@ func (s *Site) handlePage(path, name string, build func(page.Facts, *http.Reques
 func (s *Site) notFound(w http.ResponseWriter, r *http.Request, section, name string) {
 	s.render(w, r, http.StatusNotFound, "missing", page.Frame{Title: "Not found", Section: section, Body: name})
 }
+
+// serveUnknown keeps a URL of the web UI from reaching the API, which does not know the session.
+func (s *Site) serveUnknown(w http.ResponseWriter, r *http.Request) {
+	s.notFound(w, r, "/", r.URL.Path)
+}

@@ -110,6 +110,7 @@ func New(cfg Config) (*Site, error) {
 	}
 	s.mux.HandleFunc("GET /web/events", s.serveEvents)
 	s.mux.HandleFunc("GET /web/{file}", s.serveStaticFile)
+	s.mux.HandleFunc("GET /web/", s.serveUnknown)
 	s.registerForms()
 	s.registerPages()
 	return s, nil
@@ -156,7 +157,7 @@ func (s *Site) serveStaticFile(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("file")
 	data, ok := s.files[name]
 	if !ok {
-		http.NotFound(w, r)
+		s.serveUnknown(w, r)
 		return
 	}
 	types := map[string]string{".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}

@@ -73,6 +73,7 @@ func TestPagesAndAPI(t *testing.T) {
 		"/nosuch":        http.StatusTeapot,
 		"/web/style.css": 200,
 		"/web/nosuch":    404,
+		"/web/no/such":   404,
 	} {
 		if got := get(h, path).Code; got != want {
 			t.Errorf("GET %s: status = %d, want %d", path, got, want)
@@ -102,7 +103,7 @@ func TestLogin(t *testing.T) {
 		h.ServeHTTP(w, r)
 		return w
 	}
-	for _, path := range []string{"/", "/volumes", "/web/events", "/settings"} {
+	for _, path := range []string{"/", "/volumes", "/web/events", "/settings", "/web/no/such", "/web/x/style.css"} {
 		if got := get(h, path); got.Code != http.StatusUnauthorized ||
 			strings.Contains(got.Body.String(), "Get started") {
 			t.Errorf("GET %s: status = %d: %s", path, got.Code, got.Body)

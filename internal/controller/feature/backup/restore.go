@@ -40,6 +40,11 @@ func restore(tx *model.Tx, r *route.Request, in *v1.BackupRestore) ([]v1.ApiCall
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
 		return nil, err
 	}
+	if in.NodeName == "" && !in.ForceRestore {
+		if in.NodeName, err = nodeWithMostSpace(tx.World, b, in.StorPoolMap); err != nil {
+			return nil, err
+		}
+	}
 	warnAboutDamage(tx, rem.Name, r.Catalog, b)
 	r.Operation = tx.NewUUID()
 	t := &model.Transfer{ID: r.Operation, Remote: rem.Name}

@@ -26,6 +26,8 @@ type Action struct {
 	// Split divides a form that names several objects into one form for each call. If it is nil, the form
 	// produces a single call.
 	Split func(url.Values) []url.Values
+	// Resolve, if set, adds what depends on the cluster to a copy of the form of one call.
+	Resolve func(Facts, url.Values)
 	// SkipPlan is set if the form contains a secret. No page repeats a secret, so a plan could not be
 	// confirmed; the action is checked with a dry run and then executed immediately.
 	SkipPlan bool
@@ -35,6 +37,8 @@ type Action struct {
 	Confirm func(Facts, url.Values) string
 	// Back returns the link to the object of the action.
 	Back func(url.Values) Link
+	// Related, if set, is a further link on the page with the result.
+	Related Link
 }
 
 // Field is an input of a form.
@@ -92,6 +96,7 @@ type ActionPage struct {
 	Errors, Results []v1.ApiCallRc
 	// Back links to the page on which the action started, and Next links to its result.
 	Back, Next Link
+	Related    Link
 }
 
 // Actions returns all actions of the web UI.
@@ -124,6 +129,7 @@ func (a Action) Form(f Facts, v url.Values) ActionPage {
 		SkipPlan: a.SkipPlan,
 		Back:     a.Back(before),
 		Next:     a.Back(v),
+		Related:  a.Related,
 	}
 	for _, field := range a.Fields(f, v) {
 		if got := v[field.Name]; field.Kind == "hidden" && len(got) > 0 {
@@ -149,7 +155,7 @@ func (a Action) Form(f Facts, v url.Values) ActionPage {
 }
 
 // Calls returns the API calls for a submitted form.
-func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
+func (a Action) Calls(f Facts, v url.Values) ([]Call, []FieldError) {
 	forms := []url.Values{v}
 	if a.Split != nil {
 		forms = a.Split(v)
@@ -161,6 +167,10 @@ func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 	}
 	out := make([]Call, 0, len(forms))
 	for _, form := range forms {
+		if a.Resolve != nil {
+			form = maps.Clone(form)
+			a.Resolve(f, form)
+		}
 		c, invalid := a.Call(form)
 		if len(invalid) > 0 {
 			return nil, invalid

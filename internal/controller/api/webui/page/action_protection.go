@@ -46,29 +46,33 @@ func restoreBackupAction() Action {
 				Name:  "node",
 				Label: "Node",
 				Kind:  "select",
-				Options: nodeOptions(f.World, func(n *model.Node) bool {
-					return !replica.IsNodeVacating(f.World, n.Name)
-				}),
+				// Only the backup's manifest names the storage pools, so the controller chooses by default.
+				Options: append([]Option{{"", "any node that has the storage pool"}},
+					nodeOptions(f.World, func(n *model.Node) bool {
+						return !replica.IsNodeVacating(f.World, n.Name)
+					})...),
 			}
+			pool := poolField(f, "same as in the backup")
+			pool.Help = "On the command line, this is --storpool-rename"
 			return []Field{remoteField(f), source, {Name: "name", Label: "Name of the new volume", Kind: "text"}, node,
-				{Name: "id", Label: "Backup ID", Kind: "text",
+				pool, {Name: "id", Label: "Backup ID", Kind: "text",
 					Help: "Leave empty for the newest backup, unless several volumes have had that name"}}
 		},
-		Call: func(v url.Values) (Call, []FieldError) {
-			source, n := strings.TrimSpace(v.Get("source")), strings.TrimSpace(v.Get("name"))
-			o := options{values: v,
-				args: []string{"holdfast", "backup", "restore", v.Get("remote"), v.Get("node"), n,
-					"--resource", source}}
-			id := cmp.Or(o.text("id"), new(""))
-			return Call{
-				Method: "POST",
-				Path:   apiPath("remotes", v.Get("remote"), "backups", "restore"),
-				Body: v1.BackupRestore{SrcRscName: source, LastBackup: *id, TargetRscName: n,
-					NodeName: v.Get("node")},
-				Command: commandLine(o.args...),
-			}, checkRequired(v, "remote", "source", "name", "node")
-		},
+		Call: restoreBackupCall,
 	}
+}
+
+func restoreBackupCall(v url.Values) (Call, []FieldError) {
+	source, n := strings.TrimSpace(v.Get("source")), strings.TrimSpace(v.Get("name"))
+	o := options{values: v,
+		args: []string{"holdfast", "backup", "restore", v.Get("remote"), v.Get("node"), n, "--resource", source}}
+	id := cmp.Or(o.text("id"), new(""))
+	body := v1.BackupRestore{SrcRscName: source, LastBackup: *id, TargetRscName: n, NodeName: v.Get("node")}
+	if pool := v.Get("pool"); pool != "" {
+		body.StorPoolMap, o.args = map[string]string{"*": pool}, append(o.args, "--storpool-rename", "*="+pool)
+	}
+	return Call{Method: "POST", Path: apiPath("remotes", v.Get("remote"), "backups", "restore"), Body: body,
+		Command: commandLine(o.args...)}, checkRequired(v, "remote", "source", "name")
 }
 
 func addScheduleAction() Action {

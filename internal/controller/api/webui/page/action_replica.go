@@ -136,12 +136,11 @@ func moveReplicaAction() Action {
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
-				Method: "PUT",
-				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk",
-					v.Get("node")),
-				Command: commandLine("holdfast", "resource", "toggle-disk", v.Get("to"), v.Get("volume"),
-					"--migrate-from",
-					v.Get("node")),
+				Method: "POST",
+				Path:   apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "move"),
+				Body:   v1.MoveRequest{ToNode: v.Get("to")},
+				Command: commandLine("holdfast", "volume", "move", v.Get("volume"), "--from", v.Get("node"),
+					"--to", v.Get("to")),
 			}, checkRequired(v, "to")
 		}}
 }

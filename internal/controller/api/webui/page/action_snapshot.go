@@ -123,6 +123,9 @@ func cloneAction() Action {
 			if len(nodes) > 0 {
 				words = append(append(words, "--target-nodes"), nodes...)
 			}
+			if pool == "" && len(nodes) == 0 && v.Get("node") == "" { // options that 'volume clone' lacks
+				words[1] = "volume"
+			}
 			return Call{
 					Method: "POST",
 					Path:   apiPath("resource-definitions", v.Get("volume"), "clone"),

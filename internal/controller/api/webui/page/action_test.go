@@ -30,12 +30,12 @@ func TestCalls(t *testing.T) {
 		"one volume": {"grow", url.Values{
 			"volume": {"web"},
 			"size":   {"2G"},
-		}, []string{"holdfast volume-definition set-size web 0 2GiB"}},
+		}, []string{"holdfast volume resize web 2GiB"}},
 		"several volumes": {"grow", url.Values{
 			"volume": {"web", "mail"},
 			"size":   {"2G"},
 		}, []string{
-			"holdfast volume-definition set-size web 0 2GiB", "holdfast volume-definition set-size mail 0 2GiB",
+			"holdfast volume resize web 2GiB", "holdfast volume resize mail 2GiB",
 		}},
 		"multi-volume snapshot": {"take-snapshot", url.Values{
 			"volume": {"web", "mail"},
@@ -55,7 +55,7 @@ func TestCalls(t *testing.T) {
 		"quoted": {"grow", url.Values{
 			"volume": {"a'; $(reboot)"},
 			"size":   {"2G"},
-		}, []string{`holdfast volume-definition set-size 'a'\''; $(reboot)' 0 2GiB`}},
+		}, []string{`holdfast volume resize 'a'\''; $(reboot)' 2GiB`}},
 		"option as a name": {"delete-volume", url.Values{"volume": {"--controllers=evil.example"}},
 			[]string{""}},
 		"option in a list": {"create-pool", url.Values{
@@ -78,7 +78,7 @@ func TestCalls(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			a, ok := FindAction(c.action)
-			calls, invalid := a.Calls(c.form)
+			calls, invalid := a.Calls(Facts{World: model.NewWorld()}, c.form)
 			if !ok || len(invalid) > 0 {
 				t.Fatalf("action found: %v, field errors: %v", ok, invalid)
 			}
@@ -163,7 +163,7 @@ func TestNoSecretProperties(t *testing.T) {
 			t.Errorf("field %s shows the secret", f.Name)
 		}
 	}
-	if _, invalid := a.Calls(v); len(invalid) == 0 {
+	if _, invalid := a.Calls(Facts{World: model.NewWorld()}, v); len(invalid) == 0 {
 		t.Error("the form accepts the secret, which the plan would then show")
 	}
 }
@@ -208,7 +208,7 @@ func TestTooManyCalls(t *testing.T) {
 	for i := range maxCalls + 1 {
 		v.Add("volume", fmt.Sprint("vm", i))
 	}
-	calls, invalid := deleteVolumeAction().Calls(v)
+	calls, invalid := deleteVolumeAction().Calls(Facts{World: model.NewWorld()}, v)
 	var d ActionPage
 	if d.SetFieldErrors(invalid); len(calls) > 0 || len(d.Errors) != 1 {
 		t.Errorf("got %d calls and the errors %v", len(calls), d.Errors)

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"net/url"
 	"strconv"
 	"strings"
@@ -43,8 +44,8 @@ func spawnAction() Action {
 					ResourceDefinitionName: strings.TrimSpace(v.Get("name")),
 					VolumeSizes:            []int64{kib},
 				},
-				Command: commandLine("holdfast", "resource-group", "spawn-resources", v.Get("group"),
-					strings.TrimSpace(v.Get("name")), sizeArg(kib)),
+				Command: commandLine("holdfast", "volume", "create", strings.TrimSpace(v.Get("name")), sizeArg(kib),
+					"--group", v.Get("group")),
 			}, invalid
 		}}
 }
@@ -77,15 +78,17 @@ func growAction() Action {
 		Title:  func(v url.Values) string { return "Grow " + volumeSubject(v) },
 		Back:   volumeLink,
 		Split:  splitByVolume,
-		Text:   "The volume remains available. A file system on it must be grown afterwards.",
+		Text: "The volume remains available. A file system that 'holdfast volume mount' has mounted grows with it; " +
+			"grow any other afterwards.",
+		Resolve: resolveGrowth,
 		Fields: func(f Facts, v url.Values) []Field {
-			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or 500M"}
+			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or +5G"}
 			out := []Field{hiddenField("volume"), size}
 			d, ok := f.World.Definitions.Get(v.Get("volume"))
 			if !ok || len(d.Volumes) == 0 || len(v["volume"]) > 1 {
 				return out
 			}
-			out[1].Help = "Currently " + FormatSize(d.Volumes[0].SizeKiB)
+			out[1].Help = "Currently " + FormatSize(d.Volumes[0].SizeKiB) + "; +5G adds to that"
 			if len(d.Volumes) == 1 {
 				return out
 			}
@@ -102,18 +105,36 @@ func growAction() Action {
 			if err != nil && len(invalid) == 0 {
 				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
 			}
-			number := v.Get("number")
-			if number == "" {
-				number = "0"
+			number, command := cmp.Or(v.Get("number"), "0"), []string{"holdfast", "volume", "resize", v.Get("volume")}
+			if v.Get("number") != "" {
+				command = []string{"holdfast", "volume-definition", "set-size", v.Get("volume"), number}
 			}
 			return Call{
-				Method: "PUT",
-				Path:   apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number),
-				Body:   v1.VolumeDefinitionModify{SizeKiB: &kib},
-				Command: commandLine("holdfast", "volume-definition", "set-size", v.Get("volume"), number,
-					sizeArg(kib)),
+				Method:  "PUT",
+				Path:    apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number),
+				Body:    v1.VolumeDefinitionModify{SizeKiB: &kib},
+				Command: commandLine(append(command, sizeArg(kib))...),
 			}, invalid
 		},
+	}
+}
+
+// resolveGrowth turns an increase into a size, and sets the volume number of a resource that has several.
+func resolveGrowth(f Facts, v url.Values) {
+	d, ok := f.World.Definitions.Get(v.Get("volume"))
+	if !ok {
+		return
+	}
+	number := cmp.Or(v.Get("number"), "0")
+	if len(d.Volumes) > 1 {
+		v.Set("number", number)
+	}
+	text, isIncrease := strings.CutPrefix(strings.TrimSpace(v.Get("size")), "+")
+	kib, err := name.ParseSizeKiB(text, "G")
+	for _, vd := range d.Volumes {
+		if isIncrease && err == nil && strconv.Itoa(vd.Number) == number {
+			v.Set("size", sizeArg(vd.SizeKiB+kib))
+		}
 	}
 }
 
@@ -134,11 +155,12 @@ func deleteVolumeAction() Action {
 		Split:   splitByVolume,
 		Text:    "All replicas are deleted. This cannot be undone, unless the plan says that the trash keeps the data.",
 		Confirm: confirmDeletion,
+		Related: Link{"Trash", "/storage#trash"},
 		Back:    func(url.Values) Link { return Link{"Volumes", "/volumes"} },
 		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume")),
-				Command: commandLine("holdfast", "resource-definition", "delete", v.Get("volume"))}, nil
+				Command: commandLine("holdfast", "volume", "delete", v.Get("volume"))}, nil
 		},
 	}
 }

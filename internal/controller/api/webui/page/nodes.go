@@ -38,6 +38,8 @@ type NodeRow struct {
 	Pools []PoolRow
 	// Risk is the impact if the node failed now.
 	Risk Label
+	// Simulated means that the disks and the I/O of the node are not real.
+	Simulated bool
 }
 
 // PoolRow is a storage pool on one node.
@@ -71,6 +73,7 @@ func BuildNodes(f Facts, filter Filter) Nodes {
 		if !nameMatches || !stateMatches {
 			continue
 		}
+		row.Simulated = n.Props[v1.PropSimulated] == "true"
 		if i, ok := n.SatelliteAddress(); ok {
 			row.Address = i.Address
 		}
@@ -125,9 +128,9 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 func riskLabel(x FailureImpact) Label {
 	switch {
 	case len(x.NoData) > 0:
-		return Label{ToneAttention, "", FormatCount(len(x.NoData), "volume") + " without data"}
+		return Label{ToneAttention, "", FormatCount(len(x.NoData), "volume") + " would be unavailable"}
 	case len(x.NoQuorum) > 0:
-		return Label{ToneAttention, "", FormatCount(len(x.NoQuorum), "volume") + " without quorum"}
+		return Label{ToneAttention, "", FormatCount(len(x.NoQuorum), "volume") + " would lose quorum"}
 	}
 	return Label{ToneHealthy, "", "no outage"}
 }

@@ -210,7 +210,7 @@ func firstVolumeStep(w *model.World) Step {
 	out := Step{
 		Title:   "Create the first volume",
 		Text:    "Volumes are spawned from a resource group, which determines their number of replicas.",
-		Command: "holdfast resource-group spawn-resources GROUP VOLUME SIZE",
+		Command: "holdfast volume create VOLUME SIZE --group GROUP",
 		Action:  Link{"New volume", "/do/spawn"},
 	}
 	storageNodes := map[string]bool{}
