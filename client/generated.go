@@ -179,6 +179,12 @@ func (s *ResourceDefinitionService) Delete(ctx context.Context, resource string,
 	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", resource), nil, opts)
 }
 
+// PrepareDeletion sends POST /v1/resource-definitions/{resource}/prepare-deletion.
+// Delete all snapshots of a resource, provided that the resource can be deleted afterwards.
+func (s *ResourceDefinitionService) PrepareDeletion(ctx context.Context, resource string, body v1.ResourceDefinitionPrepareDeletion, opts ...Option) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "prepare-deletion"), body, opts)
+}
+
 // SyncStatus sends GET /v1/resource-definitions/{resource}/sync-status.
 // Get whether all replicas are in sync.
 func (s *ResourceDefinitionService) SyncStatus(ctx context.Context, resource string, opts ...Option) (v1.ResourceDefinitionSyncStatus, error) {

@@ -92,3 +92,10 @@ type ResourceDefinitionSyncStatus struct {
 type ResourceDefinitionStats struct {
 	Count int64 `json:"count"`
 }
+
+// ResourceDefinitionPrepareDeletion names a resource definition and all of its snapshots by UUID, so that nothing
+// is deleted that the requester has not seen.
+type ResourceDefinitionPrepareDeletion struct {
+	UUID          string   `json:"uuid"`
+	SnapshotUUIDs []string `json:"snapshot_uuids"`
+}

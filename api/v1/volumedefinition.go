@@ -30,6 +30,9 @@ type VolumeDefinitionModify struct {
 	DeleteProps      []string          `json:"delete_props,omitempty"`
 	DeleteNamespaces []string          `json:"delete_namespaces,omitempty"`
 	Flags            []string          `json:"flags,omitempty"`
+	// ExpectedSizeKiB makes the request fail unless the volume has this size. It is a Holdfast extension for a size
+	// that was computed from the previous one.
+	ExpectedSizeKiB *int64 `json:"expected_size_kib,omitempty"`
 }
 
 // VolumeDefinitionModifyPassphrase changes the passphrase of an encrypted volume.

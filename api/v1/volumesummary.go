@@ -74,4 +74,10 @@ type ReplicaSummary struct {
 	Devices []string `json:"devices,omitempty"`
 	// InUse is absent if it is unknown whether the devices are open.
 	InUse *bool `json:"in_use,omitempty"`
+	// Mounted is set if 'volume mount' has mounted a writable file system on the node.
+	Mounted bool `json:"mounted,omitempty"`
+	// FileSystemGrowing is set until that file system is known to fill the volume.
+	FileSystemGrowing bool `json:"file_system_growing,omitempty"`
+	// MountProblem says why the volume is not mounted on the node, or why its file system has not grown.
+	MountProblem string `json:"mount_problem,omitempty"`
 }

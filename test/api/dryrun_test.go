@@ -125,6 +125,7 @@ POST /v1/resource-definitions/kept/snapshot-restore-volume-definition/s1 {"to_re
 POST /v1/resource-definitions/kept/snapshot-restore-resource/s1 {"to_resource":"copy","nodes":["n1"]}
 POST /v1/resource-definitions/kept/clone {"name":"twin","node":"n1"}
 POST /v1/resource-definitions/kept/snapshot-rollback/s1 {}
+POST /v1/resource-definitions/kept/prepare-deletion {"uuid":"$kept","snapshot_uuids":["$s1"]}
 PUT /v1/resource-definitions/kept/snapshots/s1 {"override_props":{"Aux/x":"1"}}
 POST /v1/controller/properties {"override_props":{"Aux/x":"1"}}
 DELETE /v1/controller/properties/Aux/here
@@ -187,7 +188,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 		e.pinIdentity("n1")
 		synctest.Wait()
 		var covered [][2]string
-		for line := range strings.SplitSeq(strings.TrimSpace(mutatingRequests), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(e.withUUIDs(mutatingRequests)), "\n") {
 			parts := append(strings.SplitN(line, " ", 3), "")
 			covered = append(covered, [2]string{parts[0], parts[1]})
 			if strings.HasPrefix(parts[1], "/v1/physical-storage") {
@@ -216,6 +217,14 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 			}
 		}
 	})
+}
+
+// withUUIDs replaces the placeholders for the resource "kept" and its snapshot.
+func (e *env) withUUIDs(requests string) string {
+	w := e.Controller().Engine().World()
+	d, _ := w.Definitions.Get("kept")
+	s, _ := w.Snapshots.Get("kept", "s1")
+	return strings.NewReplacer("$kept", d.UUID, "$s1", s.UUID).Replace(requests)
 }
 
 // addOperations stores the operations "failed" and "running". The latter is a queued backup.

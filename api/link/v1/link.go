@@ -88,6 +88,8 @@ type Welcome struct {
 	// Versions holds, by name, the versions of the kernel modules and tools that matter to the controller:
 	// "drbd" and "drbd-utils".
 	Versions map[string]string `json:"versions,omitempty"`
+	// MinXFSKiB is the size below which the host's mkfs.xfs is known to refuse a device, or 0.
+	MinXFSKiB int64 `json:"min_xfs_kib,omitempty"`
 	// Running lists the DRBD resources in the host's kernel, including resources that Holdfast did not
 	// create.
 	Running []DRBDRunning `json:"running,omitempty"`
@@ -342,6 +344,9 @@ type ResourceReport struct {
 	LinkDir string `json:"link_dir,omitempty"`
 	// MountProblem says why a volume that belongs on a directory of the node is not mounted, or has not grown.
 	MountProblem string `json:"mount_problem,omitempty"`
+	// FilledKiB has the volumes whose file system the satellite grows, by number. Its values are the sizes of the
+	// devices that the file systems are known to fill.
+	FilledKiB map[int]int64 `json:"filled_kib,omitempty"`
 	// Snapshots holds the state of the instruction's snapshots.
 	Snapshots []SnapshotReport `json:"snapshots,omitempty"`
 }

@@ -23,13 +23,17 @@ type Change struct {
 	SubjectInReply bool
 	// Doing and Done name the change, such as "Creating" and "Created".
 	Doing, Done string
-	// Resizes is set if the change is done only when the devices have the volume's size.
+	// Resizes is set if the change is done only when the devices and mounted file systems have the volume's size.
 	Resizes bool
+	// SetsReplicas is set if the change is done only when the surplus disks have been removed.
+	SetsReplicas bool
 	// Send makes the request with the given options.
 	Send func(opts ...client.Option) (*client.Reply, error)
 
 	// lateNodes had not made the change when the controller responded.
 	lateNodes []string
+	// isInProgress is set if the controller has said that a part of the change remains to be done.
+	isInProgress bool
 }
 
 // DeclareNoWait declares the option of a command that applies a Change.
@@ -47,6 +51,14 @@ func (ch Change) Apply(ctx context.Context, c *cli.Call, api *client.Client) err
 	}
 	if ch.Resizes && (v.Resizing || ch.waitsForDisk(v)) {
 		return incomplete(c, "resize", v.Name)
+	}
+	if ch.SetsReplicas && (ch.isInProgress || len(diskNodes(v)) > v.DesiredReplicas) {
+		return incomplete(c, "change", v.Name)
+	}
+	if ch.Resizes {
+		if v, err = awaitFileSystem(ctx, c, api, v); err != nil {
+			return err
+		}
 	}
 	if c.Globals.MachineReadable {
 		return c.PrintJSON(v)
@@ -80,6 +92,7 @@ func (ch *Change) send(ctx context.Context, c *cli.Call, api *client.Client) (is
 	if id != "" {
 		reply.RCs = slices.DeleteFunc(reply.RCs, isInProgress) // the wait continues below
 	}
+	ch.isInProgress = slices.ContainsFunc(reply.RCs, isInProgress)
 	// A change that only has warnings continues, even if they make the command fail.
 	warned := c.ShowProblems(reply.RCs)
 	if id != "" && !v1.HasError(reply.RCs) {

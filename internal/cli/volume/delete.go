@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -15,6 +16,7 @@ func remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Short: "Deletes a volume. The trash keeps its data for a while, if it can.", Native: true,
 		Args: func(s *args.Spec) {
+			s.Flag("--with-snapshots", "also delete its snapshots, which the trash does not keep; backups remain")
 			cli.DeclareYes(s)
 			DeclareNoWait(s)
 			s.Pos("name", nameHelp)
@@ -32,13 +34,66 @@ func runDelete(ctx context.Context, c *cli.Call, api *client.Client) error {
 		return api.ResourceDefinitions.Delete(ctx, v.Name, o...)
 	}}
 	consequence := fmt.Sprintf("This deletes '%s' (%s) on all nodes.", v.Name, cli.FormatSize(v.SizeKiB))
-	if err := ch.Confirm(ctx, c, api, v, consequence); err != nil {
+	if c.Args.Bool("with-snapshots") && v.Snapshots > 0 {
+		if isDone, err := deleteSnapshots(ctx, c, api, v, consequence); !isDone {
+			return err
+		}
+	} else if err := ch.Confirm(ctx, c, api, v, consequence); err != nil {
 		return err
 	}
 	if isDone, err := ch.send(ctx, c, api); !isDone {
 		return err
 	}
 	return showDeleted(ctx, c, api, v)
+}
+
+// deleteSnapshots asks about a volume and its snapshots, deletes the latter, and reports whether they are gone. It
+// waits even with --no-wait, because the volume cannot be deleted earlier.
+func deleteSnapshots(
+	ctx context.Context, c *cli.Call, api *client.Client, v v1.VolumeSummary, consequence string,
+) (isDone bool, err error) {
+	snapshots, err := api.Snapshots.List(ctx, v.Name)
+	if err != nil {
+		return false, err
+	}
+	in, names := v1.ResourceDefinitionPrepareDeletion{UUID: v.UUID}, []string{}
+	for _, s := range snapshots {
+		in.SnapshotUUIDs, names = append(in.SnapshotUUIDs, s.UUID), append(names, s.Name)
+	}
+	ch := Change{Send: func(o ...client.Option) (*client.Reply, error) {
+		return api.ResourceDefinitions.PrepareDeletion(ctx, v.Name, in, o...)
+	}}
+	consequence += fmt.Sprintf(" It also deletes its snapshots (%s), which the trash does not keep. "+
+		"Backups in buckets remain.", strings.Join(names, ", "))
+	if err := ch.Confirm(ctx, c, api, v, consequence); err != nil {
+		return false, err
+	}
+	reply, err := ch.Send(c.Opts(client.Wait(true))...)
+	if err != nil || c.Globals.DryRun || c.Globals.Curl {
+		if err = c.ShowChange(reply, err); err == nil && c.Globals.DryRun && !c.Globals.MachineReadable {
+			c.Printf("Would then delete '%s'.\n", v.Name)
+		}
+		return false, err
+	}
+	if err := c.ShowProblems(reply.RCs); err != nil {
+		return false, err
+	}
+	err = checkReadyForDeletion(ctx, c, api, v)
+	return err == nil, err
+}
+
+// checkReadyForDeletion returns an error unless the name of v still refers to it, and it has no snapshots left.
+func checkReadyForDeletion(ctx context.Context, c *cli.Call, api *client.Client, v v1.VolumeSummary) error {
+	switch current, err := api.Volumes.Get(ctx, v.Name); {
+	case err != nil:
+		return err
+	case current.UUID != v.UUID:
+		return cli.Exitf(cli.ExitIllegalState, "Error: '%s' is another volume now, which was not deleted.", v.Name)
+	case current.Snapshots > 0:
+		return cli.Exitf(cli.ExitTimeout, "Error: '%[2]s' still has snapshots, so it was not deleted. "+
+			"See '%[1]s explain resource %[2]s', and repeat the command.", c.Prog(), v.Name)
+	}
+	return nil
 }
 
 // Confirm asks before a change that destroys data of v. It does not ask if the change would be refused, and fails if

@@ -45,8 +45,10 @@ func runResize(ctx context.Context, c *cli.Call, api *client.Client) error {
 		return refuse("'%[2]s' has %[3]d volume definitions.",
 			"Resize one with '%[1]s volume-definition set-size %[2]s NUMBER SIZE'.", c.Prog(), name, len(parts))
 	}
+	in := v1.VolumeDefinitionModify{SizeKiB: &sizeKiB}
 	if isIncrease {
 		sizeKiB += parts[0].SizeKiB
+		in.ExpectedSizeKiB = &parts[0].SizeKiB
 	}
 	if sizeKiB < parts[0].SizeKiB {
 		return refuse("'%s' cannot shrink from %s: the end of the volume may contain data.",
@@ -54,7 +56,6 @@ func runResize(ctx context.Context, c *cli.Call, api *client.Client) error {
 	}
 	return Change{Subject: name, Doing: "Resizing", Done: "Resized", Resizes: true,
 		Send: func(o ...client.Option) (*client.Reply, error) {
-			in := v1.VolumeDefinitionModify{SizeKiB: &sizeKiB}
 			return api.VolumeDefinitions.Modify(ctx, name, *parts[0].VolumeNumber, in, o...)
 		}}.Apply(ctx, c, api)
 }
@@ -78,6 +79,7 @@ func set() *cli.Command {
 				return err
 			}
 			return Change{Subject: c.Args.Str("name"), Doing: "Changing", Done: "Changed",
+				SetsReplicas: in.ReplicaCount != nil,
 				Send: func(o ...client.Option) (*client.Reply, error) {
 					return api.ResourceDefinitions.Modify(ctx, c.Args.Str("name"), in, o...)
 				}}.Apply(ctx, c, api)

@@ -123,6 +123,7 @@ func (m *mounter) undoIfDoomed(ctx context.Context) error {
 		return nil
 	}
 	if local != nil && !slices.Contains(local.Flags, "DELETE") {
+		m.awaitMountReport(ctx)
 		return nil
 	}
 	if err := m.satellite(ctx, "unmount-volume"); err != nil {
@@ -297,6 +298,17 @@ func (m *mounter) unmount(ctx context.Context) error {
 func (m *mounter) awaitUse(ctx context.Context, want bool) {
 	for waited := time.Duration(0); waited < closeTimeout; waited += closePoll {
 		if r, _, _ := m.replicas(ctx); r == nil || isOpen(*r) == want {
+			return
+		}
+		m.Env.Sleep(closePoll)
+	}
+}
+
+// awaitMountReport is like awaitUse, so that a resize that follows knows that it must wait for the file system.
+func (m *mounter) awaitMountReport(ctx context.Context) {
+	isMounted := func(r v1.ReplicaSummary) bool { return r.Mounted }
+	for waited := time.Duration(0); waited < closeTimeout; waited += closePoll {
+		if v, err := m.api.Volumes.Get(ctx, m.name); err != nil || slices.ContainsFunc(v.Replicas, isMounted) {
 			return
 		}
 		m.Env.Sleep(closePoll)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/quota"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -39,14 +40,30 @@ func authorizeChange(r *route.Request, tx *model.Tx) error {
 			return err
 		}
 	}
-	if err := netoptions.CheckActivityLogs(tx); err != nil {
+	if err := cmp.Or(netoptions.CheckActivityLogs(tx), replica.CheckFileSystems(tx)); err != nil {
 		return err
 	}
 	if strings.HasPrefix(r.Route.Path(), "/v1/nodes/") {
 		// Replicas that replace those of a node must not be blocked by the quota of a tenant.
 		return cmp.Or(destruction.Approve(tx), gateway.CheckChange(tx))
 	}
-	return ValidateChange(tx)
+	if err := ValidateChange(tx); err != nil {
+		return err
+	}
+	_, err := preparedChange(r, tx)
+	return err
+}
+
+// preparedChange checks and returns a trial of route.Spec.Prepares, or nil if the route has none.
+func preparedChange(r *route.Request, tx *model.Tx) (*model.Tx, error) {
+	if r.Route.Prepares == nil {
+		return nil, nil
+	}
+	trial := tx.Trial()
+	if err := r.Route.Prepares(trial, r); err != nil {
+		return nil, err
+	}
+	return trial, ValidateChange(trial)
 }
 
 // ValidateChange rejects a transaction that fails the destruction gate, breaks a gateway target or exceeds the

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -33,7 +34,13 @@ func (s *Service) apply(ctx context.Context, r *route.Request, change func(*mode
 			if err := change(tx); err != nil {
 				return err
 			}
-			open = slices.DeleteFunc(destruction.Questions(tx), func(q destruction.Question) bool {
+			// A change that prepares another destroys only snapshots, about which nodes are not asked.
+			prepared, err := preparedChange(r, tx)
+			if err != nil {
+				return err
+			}
+			checked := cmp.Or(prepared, tx)
+			open = slices.DeleteFunc(destruction.Questions(checked), func(q destruction.Question) bool {
 				_, isAnswered := answers[q]
 				return isAnswered
 			})
@@ -41,7 +48,7 @@ func (s *Service) apply(ctx context.Context, r *route.Request, change func(*mode
 				return apierror.New(v1.FailResourceBusy, "Resource '%s' was not changed.", open[0].Resource).
 					Because("its replicas changed while their nodes were checked").Fix("Repeat the command.")
 			}
-			return destruction.Confirm(tx, answers)
+			return destruction.Confirm(checked, answers)
 		})
 		if len(open) == 0 || round == maxQuestionRounds {
 			return out, err

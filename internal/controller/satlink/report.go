@@ -36,6 +36,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		Warnings:             w.Warnings,
 		HashAlgorithms:       w.HashAlgorithms,
 		Versions:             w.Versions,
+		MinXFSKiB:            w.MinXFSKiB,
 		Protocol:             w.Version,
 		CanCopy:              w.CanCopy,
 		CanRotate:            w.CanRotate,
@@ -289,6 +290,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 		InUse:        r.InUse,
 		LinkDir:      r.LinkDir,
 		MountProblem: r.MountProblem,
+		FilledKiB:    r.FilledKiB,
 		DRBD:         r.DRBD,
 		Since:        tx.Now,
 	}

@@ -67,10 +67,15 @@ func summarizeReplica(w *model.World, r *model.Resource, h health.Health) (out v
 		out.StoragePool = r.Volumes[0].Pool
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || !w.Online(r.Node) {
+	if !ok {
 		return out, nil
 	}
-	out.InUse = st.InUse
+	// A node that is offline has not grown its file system either.
+	out.FileSystemGrowing = hasSmallerFileSystem(w, st)
+	if !w.Online(r.Node) {
+		return out, nil
+	}
+	out.InUse, out.Mounted, out.MountProblem = st.InUse, len(st.FilledKiB) > 0, st.MountProblem
 	var allocatedKiB int64
 	for _, v := range st.Volumes {
 		allocatedKiB += v.AllocatedKiB
@@ -82,6 +87,17 @@ func summarizeReplica(w *model.World, r *model.Resource, h health.Health) (out v
 		return out, nil
 	}
 	return out, &allocatedKiB
+}
+
+// hasSmallerFileSystem reports whether a mounted file system has yet to grow. The report of a diskless node may still
+// have the previous size of the device.
+func hasSmallerFileSystem(w *model.World, st *model.ResourceStatus) bool {
+	d, _ := w.Definitions.Get(st.Definition)
+	return slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool {
+		filledKiB, isMounted := st.FilledKiB[vd.Number]
+		vs, _ := st.Volume(vd.Number)
+		return isMounted && (filledKiB < vs.UsableKiB || (!vd.Gross && filledKiB < vd.SizeKiB))
+	})
 }
 
 // stablePath prefers a link to a loop device, whose number may belong to another volume after a boot.

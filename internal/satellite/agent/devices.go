@@ -81,6 +81,20 @@ func (a *Agent) SetMountProblems(problems map[string]string) {
 	}
 }
 
+// SetFilledSizes replaces link.ResourceReport.FilledKiB in the reports, given by lower-case resource name.
+func (a *Agent) SetFilledSizes(filledKiB map[string]map[int]int64) {
+	o := a.outbox
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if maps.EqualFunc(o.filledKiB, filledKiB, maps.Equal) {
+		return
+	}
+	o.filledKiB = filledKiB
+	for _, r := range o.resources {
+		o.storeResource(r)
+	}
+}
+
 // Rescan reports a resource from a new scan. Without DRBD, no event announces that a device was opened or closed.
 func (a *Agent) Rescan(resource string) {
 	a.mu.Lock()

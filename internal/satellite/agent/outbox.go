@@ -27,6 +27,8 @@ type outbox struct {
 	resources map[string]link.ResourceReport
 	// mountProblems is added to the reports; see Agent.SetMountProblems.
 	mountProblems map[string]string
+	// filledKiB is added likewise; see Agent.SetFilledSizes.
+	filledKiB map[string]map[int]int64
 	// errors holds the unread error reports. Each is delivered once.
 	errors  []link.ErrorReport
 	readers map[*Reader]struct{}
@@ -61,6 +63,7 @@ func (o *outbox) putResource(r link.ResourceReport) {
 // storeResource is putResource for a caller that holds mu.
 func (o *outbox) storeResource(r link.ResourceReport) {
 	r.MountProblem = o.mountProblems[strings.ToLower(r.Name)]
+	r.FilledKiB = o.filledKiB[strings.ToLower(r.Name)]
 	if old, ok := o.resources[r.Name]; ok && reflect.DeepEqual(old, r) {
 		return
 	}

@@ -93,18 +93,3 @@ func isBlank(ctx context.Context, device string, progress io.Writer) (bool, erro
 	}
 	return false, ctx.Err()
 }
-
-// grow makes a mounted file system fill its device.
-func (t Table) grow(ctx context.Context, e Entry) error {
-	kind, err := t.fileSystem(ctx, e)
-	if err != nil {
-		return err
-	}
-	c := hostio.Command("resize2fs", "--", e.Device)
-	if kind == xfs {
-		c = hostio.Command("xfs_growfs", "--", e.Dir)
-	}
-	c.Timeout = slowTimeout
-	_, err = hostio.RunChecked(ctx, t.Host, c)
-	return err
-}

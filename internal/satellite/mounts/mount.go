@@ -48,10 +48,7 @@ func (t Table) Mount(ctx context.Context, e Entry, notes io.Writer) (formatted b
 		return formatted, fmt.Errorf("the volume is mounted, but will not be after a boot: %w; repeat the command", err)
 	}
 	// The satellite does this too, but reports a failure only later, as an alert.
-	if err := t.grow(ctx, e); err != nil {
-		fmt.Fprintf(notes, "Warning: The file system cannot grow with the volume: %v\n", err)
-	}
-	return formatted, nil
+	return formatted, t.growAfterMount(ctx, e, !isMounted, notes)
 }
 
 // check returns an error if the volume or the directory is taken. It reports whether the mount exists already.

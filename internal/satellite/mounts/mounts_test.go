@@ -33,7 +33,11 @@ type fixture struct {
 	changes  []string
 	rescans  int
 	problems map[string]string
-	now      time.Time
+	filled   map[string]map[int]int64
+	// onlyOffline makes resize2fs fail while the volume is mounted.
+	onlyOffline bool
+	fsckExit    int
+	now         time.Time
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -58,6 +62,8 @@ func (f *fixture) Devices() []agent.Device { return []agent.Device{f.device} }
 func (f *fixture) Rescan(string)           { f.rescans++ }
 
 func (f *fixture) SetMountProblems(p map[string]string) { f.problems = p }
+
+func (f *fixture) SetFilledSizes(s map[string]map[int]int64) { f.filled = s }
 
 func (f *fixture) ReadFile(context.Context, string) (out []byte, _ error) {
 	for dir, source := range f.mounted {
@@ -85,6 +91,12 @@ func (f *fixture) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 		delete(f.mounted, c.Argv[last])
 	}
 	f.changes = append(f.changes, c.String())
+	if c.Argv[0] == "e2fsck" {
+		return hostio.Result{ExitCode: f.fsckExit}, nil
+	}
+	if c.Argv[0] == "resize2fs" && f.onlyOffline && len(f.mounted) > 0 {
+		return hostio.Result{ExitCode: 1, Stderr: []byte("Permission denied")}, nil
+	}
 	return hostio.Result{}, nil
 }
 

@@ -27,6 +27,7 @@ type Volumes interface {
 	Devices() []agent.Device
 	Rescan(resource string)
 	SetMountProblems(byResource map[string]string)
+	SetFilledSizes(byResource map[string]map[int]int64)
 }
 
 // Supervisor mounts the volumes of a table after a boot, and grows their file systems.
@@ -136,6 +137,7 @@ func (sv *Supervisor) keepAll(ctx context.Context, now time.Time) error {
 		}
 	}
 	sv.Volumes.SetMountProblems(problems)
+	sv.Volumes.SetFilledSizes(sv.filledSizes(entries))
 	for _, s := range old {
 		sv.Volumes.Rescan(s.resource)
 	}

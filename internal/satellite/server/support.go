@@ -10,6 +10,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer/filesystem"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
 	providers "github.com/holdfast-storage/holdfast/internal/satellite/provider/support"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -47,6 +48,7 @@ func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	}
 	probeLayers(ctx, cfg, &w)
 	w.HashAlgorithms = kernelHashes(ctx, cfg.Host)
+	w.MinXFSKiB = filesystem.MinXFSKiB(ctx, cfg.Host)
 	return w
 }
 

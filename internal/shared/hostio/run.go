@@ -98,12 +98,15 @@ type ExitError struct {
 	Result Result
 }
 
-// Error returns the command name, its exit code and the last line of its error output.
+// Error returns the command name, its exit code and the last line of its error output. Tools such as mkfs
+// follow the error with their usage text, which is skipped.
 func (e *ExitError) Error() string {
 	msg := strings.TrimSpace(string(e.Result.Stderr))
 	if msg == "" {
 		msg = strings.TrimSpace(string(e.Result.Stdout))
 	}
+	msg, _, _ = strings.Cut(msg, "\nUsage:")
+	msg = strings.TrimSpace(msg)
 	if i := strings.LastIndexByte(msg, '\n'); i >= 0 {
 		msg = strings.TrimSpace(msg[i+1:])
 	}

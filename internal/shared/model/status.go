@@ -95,6 +95,8 @@ type HostInfo struct {
 	HashAlgorithms []string
 	// Versions maps "drbd" and "drbd-utils" to the installed versions.
 	Versions map[string]string
+	// MinXFSKiB is as in link.Welcome.
+	MinXFSKiB int64
 	// Leftovers lists the DRBD resources that were running on the host when it connected and for which the
 	// cluster has no replica. Either they date from before the node was evicted or declared lost, or they
 	// belong to another cluster.
@@ -164,8 +166,9 @@ type ResourceStatus struct {
 	// if it is not in use.
 	InUseSince *time.Time
 	Volumes    []VolumeStatus
-	// LinkDir and MountProblem are as in link.ResourceReport.
+	// LinkDir, MountProblem and FilledKiB are as in link.ResourceReport.
 	LinkDir, MountProblem string
+	FilledKiB             map[int]int64
 	// Since is when Progress last changed.
 	Since time.Time
 	// DRBD is the reported state of the DRBD resource; nil if the layer stack has no DRBD.

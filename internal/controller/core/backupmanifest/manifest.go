@@ -182,6 +182,8 @@ type Placement struct {
 	// Replicas is the number of diskful replicas.
 	Replicas int    `json:"replicas"`
 	Group    string `json:"group"`
+	// ReplicaCount is the number that was requested for the resource, or 0 if it followed its group.
+	ReplicaCount int `json:"replica_count,omitempty"`
 	// PlaceCount, Pools and Layers are from the group's placement policy.
 	PlaceCount int               `json:"place_count,omitempty"`
 	Pools      []string          `json:"pools,omitempty"`

@@ -36,6 +36,8 @@ type Spec struct {
 	Port      int
 	Secret    string
 	Transport string
+	// ReplicaCount is 0 to use the place count of the group.
+	ReplicaCount int
 	// IsOrphan is set if the name is that of existing storage.
 	IsOrphan bool
 }
@@ -65,6 +67,7 @@ func Create(tx *model.Tx, in Spec) (*model.Definition, []v1.ApiCallRc, error) {
 		Group:        group,
 		Props:        props,
 		Stack:        stack,
+		ReplicaCount: in.ReplicaCount,
 		DRBD: model.DRBDDefinition{
 			PeerSlots: in.PeerSlots,
 			Port:      in.Port,

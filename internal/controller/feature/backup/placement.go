@@ -26,6 +26,7 @@ func placementOf(w *model.World, t *model.Transfer) (out backupmanifest.Placemen
 		return out
 	}
 	out.Replicas, out.Group = replica.EventualDiskfulCount(w, d.Name), d.Group
+	out.ReplicaCount = d.ReplicaCount
 	if g, ok := w.Groups.Get(d.Group); ok {
 		out.PlaceCount, out.Layers, out.GroupProps = g.PlaceCount(), g.Filter.LayerStack, render.Props(g.Props)
 		out.Pools = g.Filter.StoragePoolList
@@ -49,13 +50,23 @@ func startRestore(
 	if g, ok := tx.Groups.Get(in.DstRscGrp); ok {
 		t.Replicas = cmp.Or(g.PlaceCount(), t.Replicas)
 	}
+	keepsCount := in.DstRscGrp == "" && recorded.ReplicaCount > 0
+	if keepsCount {
+		t.Replicas = min(recorded.ReplicaCount, maxReplicas)
+	}
 	if in.DstRscGrp == "" && name.CheckResourceGroup(recorded.Group) == nil {
 		in.DstRscGrp = recorded.Group
 		if _, exists := tx.Groups.Get(recorded.Group); !exists {
 			recreateGroup(tx, recorded, in.StorPoolMap)
 		}
 	}
-	return startDownload(tx, &in, b, t, unlocked)
+	rcs, err := startDownload(tx, &in, b, t, unlocked)
+	if d, ok := tx.Definitions.Get(t.Definition); ok && err == nil && keepsCount {
+		next := *d
+		next.ReplicaCount = t.Replicas
+		tx.PutDefinition(&next)
+	}
+	return rcs, err
 }
 
 // recreateGroup omits the constraints on nodes, because a recovery site usually has other nodes and zones.

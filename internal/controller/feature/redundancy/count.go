@@ -108,7 +108,8 @@ func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]
 	for want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) > want {
 		if out := Meet(tx, countNeeds(tx.World, d)); len(out.Log) == 0 {
 			b := cmp.Or(out.blockers[d.Name], &replica.Blocker{Cause: "they are in use or changing"})
-			return []v1.ApiCallRc{{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
+			refs := map[string]string{"RscDfn": d.Name, v1.RefInProgress: "true"}
+			return []v1.ApiCallRc{{RetCode: v1.MaskWarn, ObjRefs: refs,
 				Message:    "Resource '" + d.Name + "' keeps surplus replicas for now.",
 				Cause:      b.Cause,
 				Correction: strings.TrimSpace(b.Correction + " Repeat the command later, or wait for balancing.")}}, nil

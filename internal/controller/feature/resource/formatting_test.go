@@ -24,7 +24,7 @@ type mkfsRecorder struct {
 }
 
 func (m mkfsRecorder) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	if strings.HasPrefix(path.Base(c.Argv[0]), "mkfs.") {
+	if strings.HasPrefix(path.Base(c.Argv[0]), "mkfs.") && !slices.Contains(c.Argv, "-N") {
 		m.record(c.Argv[len(c.Argv)-1])
 	}
 	return m.Host.Run(ctx, c)
@@ -107,4 +107,48 @@ func TestMountableWhenDone(t *testing.T) {
 			})
 		})
 	}
+}
+
+// strictXFS is a host whose mkfs.xfs has the minimum size of xfsprogs 5.19.
+type strictXFS struct{ hostio.Host }
+
+func (s strictXFS) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if c.Argv[0] == "mkfs.xfs" && slices.Contains(c.Argv, "-N") {
+		return hostio.Result{ExitCode: 1, Stderr: []byte("Filesystem must be larger than 300MB.\n")}, nil
+	}
+	return s.Host.Run(ctx, c)
+}
+
+func TestSmallXFSIsRefusedOnlyWhereItWouldFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		c.WrapHost = func(n *cluster.Node, h hostio.Host) hostio.Host {
+			if n.Name == "n3" {
+				return h
+			}
+			return strictXFS{h}
+		}
+		c.StartWithDRBD(3)
+		defer c.Close()
+		const spawn, definitions = "/v1/resource-groups/two/spawn", "/v1/resource-definitions/"
+		xfs := map[string]string{"FileSystem/Type": "xfs"}
+		c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{OverrideProps: xfs})
+		in := v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{100 << 10},
+			SelectFilter: &v1.AutoSelectFilter{NodeNameList: []string{"n1", "n2"}}}
+		c.ExpectActionableError("POST", spawn, in, "300 MiB")
+		in.VolumeSizes[0] = 300 << 10
+		c.Must("POST", spawn, in)
+		c.ExpectActionableError("POST", definitions+"data/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 100 << 10}}, "300 MiB")
+
+		// A small file system that exists can be replicated and restored anywhere.
+		c.DefineResource("small", xfs)
+		for _, node := range []string{"n3", "n1"} {
+			c.Must("POST", definitions+"small/resources", []v1.ResourceCreate{clustertest.ReplicaRequest(node, "pool")})
+		}
+		time.Sleep(time.Minute) // simulated time
+		c.Must("POST", definitions+"small/snapshots", v1.Snapshot{Name: "snap"})
+		c.Must("POST", definitions+"small/snapshot-restore-resource/snap",
+			v1.SnapshotRestore{ToResource: "restored", CreateDefinition: true, Nodes: []string{"n1"}})
+	})
 }

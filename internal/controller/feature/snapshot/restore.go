@@ -53,7 +53,8 @@ func findSourceAndTarget(
 			Because("field 'to_resource' is missing").Fix("Specify a resource definition without resources.")
 	}
 	if source, _ := tx.Definitions.Get(s.Definition); in.CreateDefinition {
-		to, _, err := definition.Create(tx, definition.Spec{Name: in.ToResource, Group: source.Group})
+		spec := definition.Spec{Name: in.ToResource, Group: source.Group, ReplicaCount: source.ReplicaCount}
+		to, _, err := definition.Create(tx, spec)
 		return s, to, err
 	}
 	to, err := apicall.FindDefinition(tx.World, in.ToResource)

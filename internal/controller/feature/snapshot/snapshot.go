@@ -152,14 +152,29 @@ func markDeleted(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if len(nodes) == 0 {
 		return out, nil
 	}
-	if err := checkDeletable(tx.World, s, nodes); err != nil {
+	rc, err := removeFrom(tx, s, nodes)
+	if err != nil {
 		return nil, err
 	}
+	return append([]v1.ApiCallRc{rc}, out...), nil
+}
+
+// Remove marks a snapshot for deletion on all of its nodes, unless it is still needed.
+func Remove(tx *model.Tx, s *model.SnapshotDefinition) (v1.ApiCallRc, error) {
+	var nodes []string
+	for _, n := range s.Nodes {
+		nodes = append(nodes, n.Node)
+	}
+	return removeFrom(tx, s, nodes)
+}
+
+func removeFrom(tx *model.Tx, s *model.SnapshotDefinition, nodes []string) (v1.ApiCallRc, error) {
+	if err := checkDeletable(tx.World, s, nodes); err != nil {
+		return v1.ApiCallRc{}, err
+	}
 	snapshotting.Delete(tx, s, nodes...)
-	return append([]v1.ApiCallRc{
-		apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition,
-			"Snapshot", s.Name),
-	}, out...), nil
+	return apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition,
+		"Snapshot", s.Name), nil
 }
 
 // checkDeletable returns an error if the snapshot is still needed on any of the nodes.

@@ -59,6 +59,17 @@ func Probe(ctx context.Context, h hostio.Host, v *link.Volume, top layer.Device)
 	return st, err
 }
 
+// MinXFSKiB returns the minimum size that xfsprogs 5.19 has introduced, or 0 if the host's mkfs.xfs is not known to
+// enforce it. The version does not tell, because some distributions have removed the check. The dry run only creates
+// an empty file.
+func MinXFSKiB(ctx context.Context, h hostio.Host) int64 {
+	r, err := h.Run(ctx, hostio.Command("mkfs.xfs", "-N", "-d", "file,size=100m,name="+protoDir+"/holdfast-xfs.probe"))
+	if err != nil || r.ExitCode == 0 || !strings.Contains(string(r.Stderr), "must be larger than 300MB") {
+		return 0
+	}
+	return 300 << 10
+}
+
 // resolveOwner resolves the user and group names, because mkfs takes numeric IDs.
 func resolveOwner(ctx context.Context, h hostio.Host, user, group string) (uid, gid int64, err error) {
 	if user == "" && group == "" {

@@ -15,6 +15,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
+// checkExpectedSize rejects a request that is based on a size that the volume no longer has.
+func checkExpectedSize(d *model.Definition, v model.VolumeDefinition, expectedKiB *int64) error {
+	if expectedKiB == nil || *expectedKiB == v.SizeKiB {
+		return nil
+	}
+	return apierror.New(v1.FailResourceBusy, "The %s was resized by another request.",
+		describe.VolumeDefinitionName(d.Name, v.Number)).
+		Because("it has %d KiB, but this request is based on %d KiB", v.SizeKiB, *expectedKiB).
+		Fix("Repeat the command if the volume should grow further.").Ref("RscDfn", d.Name)
+}
+
+// disksThatMayBeSmaller returns the replicas, by resource and node, that are not known to have the size of a volume.
+func disksThatMayBeSmaller(w *model.World, d *model.Definition, v model.VolumeDefinition) (out [][2]string) {
+	for r := range w.Resources.Under(d.Name) {
+		if !replica.HasActiveDisk(r) {
+			continue
+		}
+		st, isCurrent := replica.CurrentStatus(w, r)
+		// With DRBD, the workflow ends only when all disks have the size.
+		hasSize := r.DRBD != nil || (isCurrent && st.Progress == model.ProgressReady)
+		if v.Resize != nil || !hasSize {
+			out = append(out, [2]string{r.Definition, r.Node})
+		}
+	}
+	return out
+}
+
 // checkResizable rejects a resize that DRBD could not perform on all nodes.
 func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinition) error {
 	disks := replica.ActiveDisks(w, d.Name, v.Number)

@@ -52,6 +52,11 @@ func Routes() []route.Route {
 			Mask:    v1.MaskResourceDefinition | v1.MaskDelete,
 			Summary: "Delete a resource definition, with its replicas and their data.",
 		}),
+		route.Write("POST /v1/resource-definitions/{resource}/prepare-deletion", prepareDeletion, route.Spec{
+			Name: "ResourceDefinition.PrepareDeletion", Access: authz.Tenants,
+			Mask: v1.MaskResourceDefinition | v1.MaskDelete, Prepares: removeWithoutSnapshots,
+			Summary: "Delete all snapshots of a resource, provided that the resource can be deleted afterwards.",
+		}),
 		route.Read("GET /v1/resource-definitions/{resource}/sync-status", syncStatus, route.Spec{
 			Name: "ResourceDefinition.SyncStatus", Access: authz.Readers,
 			Summary: "Get whether all replicas are in sync.",
@@ -270,8 +275,8 @@ func Remove(tx *model.Tx, n string) ([]v1.ApiCallRc, error) {
 				Fix("Repeat the command when the clone is complete, or delete that resource first.")
 		}
 		return nil, f.Because("snapshot '%s' exists", s.Name).
-			Fix("Delete its snapshots first, starting with 'snapshot delete %s %s'. The trash does not keep them.",
-				d.Name, s.Name)
+			Fix("Delete it with its snapshots: 'holdfast volume delete %s --with-snapshots'. "+
+				"The trash does not keep them.", d.Name)
 	}
 	now := tx.Now
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {

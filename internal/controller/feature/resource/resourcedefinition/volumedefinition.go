@@ -157,6 +157,13 @@ func modifyVolume(tx *model.Tx, r *route.Request, in *v1.VolumeDefinitionModify)
 	if err != nil {
 		return nil, err
 	}
+	if err := checkExpectedSize(d, v, in.ExpectedSizeKiB); err != nil {
+		return nil, err
+	}
+	if in.SizeKiB != nil && *in.SizeKiB == v.SizeKiB {
+		// The request changes no instruction, but an earlier one for this size may not have taken effect.
+		r.AwaitReplicas = append(r.AwaitReplicas, disksThatMayBeSmaller(tx.World, d, v)...)
+	}
 	return ModifyVolume(tx, d, v, in)
 }
 
