@@ -174,7 +174,8 @@ show_real() {
   if [ "$(id -u)" != 0 ] || ! losetup -f >/dev/null 2>&1 || ! command -v mkfs.ext4 >/dev/null; then
     note "Skipped: this step needs root, loop devices and mkfs.ext4."
   elif ! "$0" real 2>"$dir/real.log"; then
-    note "This step failed; $dir/real.log says why. The simulated nodes are not affected."
+    note "This step failed."
+    real_failed=yes
   fi
   if grep -qs '^version: 9' /proc/drbd; then
     note "This host has DRBD 9, but replication needs one kernel per node, so the demo does not use it."
@@ -205,7 +206,7 @@ login_link() {
 }
 
 up() { # number of nodes, or nothing
-  local nodes=${1:-4} link
+  local nodes=${1:-4} link real_failed=
   [[ $nodes =~ ^[1-9][0-9]*$ ]] && [ "$nodes" -ge 3 ] || die "the demo needs at least 3 nodes, not '$nodes'"
   step "Start a controller and $nodes nodes, and create a volume with three replicas (simulated)"
   note "The controller and the satellites are real. The hosts, with their disks, LVM and DRBD, are simulated."
@@ -225,6 +226,7 @@ Try:     holdfast volume create db 10G --group replicated
          holdfast status
 Stop:    ${stop_prefix}make demo-down
 EOT
+  [ -z "$real_failed" ] || die "the real volume failed; $dir/real.log says why" "The simulated nodes are not affected."
   [ ! -e "$real/done" ] || cat <<EOT
 
 The real volume 'files' is mounted on $real/mnt. Write to it, and its charts in the web UI show that I/O.
