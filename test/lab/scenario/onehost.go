@@ -12,8 +12,8 @@ import (
 const oneHostPage = "../../docs/tutorials/one-host.md"
 
 const (
-	// enlargeVarLib moves /var/lib to a disk, because the root file system has no room for a pool image. The lab does not
-	// announce disks to udev at boot, so systemd would wait in vain for a path in /dev.
+	// enlargeVarLib moves /var/lib to a disk, because the root file system has no room for a pool image. The lab
+	// does not announce disks to udev at boot, so systemd would wait in vain for a path in /dev.
 	enlargeVarLib = `mkfs.ext4 -q -d /var/lib /dev/vdb; ln -s /dev/vdb /var-lib-disk
 printf '%s\n' [Mount] What=/var-lib-disk Where=/var/lib Type=ext4 >/etc/systemd/system/var-lib.mount
 udevadm trigger --settle /dev/vdb; systemctl daemon-reload; systemctl start var-lib.mount`

@@ -18,7 +18,9 @@ func warnDataLoss(w *model.World, lostReplicas []*model.Resource) (out []v1.ApiC
 			continue
 		}
 		others := remainingCopies(w, res)
-		wasConnected := func(o *model.Resource) bool { return !replica.IsDisconnected(w, res.Definition, res.Node, o.Node) }
+		wasConnected := func(o *model.Resource) bool {
+			return !replica.IsDisconnected(w, res.Definition, res.Node, o.Node)
+		}
 		switch {
 		case len(others) == 0:
 			last = append(last, "'"+res.Definition+"'")
