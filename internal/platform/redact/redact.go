@@ -65,9 +65,21 @@ func isSecretField(name string) bool {
 	return strings.Contains(name, "key") && keyName.MatchString(name)
 }
 
-// HasCredentials reports whether a field is an address whose value includes a user name or a password.
+// HasCredentials reports whether a field is an address whose value includes a user name, a password or a query, which
+// may be a token.
 func HasCredentials(field, value string) bool {
-	return strings.Contains(value, "@") && (strings.EqualFold(field, "endpoint") || strings.EqualFold(field, "url"))
+	return strings.ContainsAny(value, "@?") && (strings.EqualFold(field, "endpoint") || strings.EqualFold(field, "url"))
+}
+
+func maskAddress(address string) string {
+	if at, query := strings.LastIndex(address, "@"), strings.Index(address, "?"); query >= 0 && query < at {
+		return Masked // Either may be a part of the other.
+	}
+	address, _, hasQuery := strings.Cut(userInfo.ReplaceAllString(address, "${1}"+Masked+"@"), "?")
+	if hasQuery {
+		address += "?" + Masked
+	}
+	return address
 }
 
 // JSON returns v as indented JSON with its secrets masked.
@@ -95,7 +107,7 @@ func Value(v any, maskAll bool) any {
 		for k := range v {
 			v[k] = Value(v[k], maskAll || isSecretField(k))
 			if address, ok := v[k].(string); ok && HasCredentials(k, address) {
-				v[k] = userInfo.ReplaceAllString(address, "${1}"+Masked+"@")
+				v[k] = maskAddress(address)
 			}
 		}
 	case string:

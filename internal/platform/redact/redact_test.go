@@ -74,3 +74,12 @@ func TestPasswordInEndpoint(t *testing.T) {
 		}
 	}
 }
+
+func TestQueryInEndpoint(t *testing.T) {
+	for _, address := range []string{"http://host/?token=sesame", "http://u:sesame?@host", "host?to=a@sesame"} {
+		got, err := JSON(map[string]string{"endpoint": address})
+		if err != nil || strings.Contains(string(got), "sesame") {
+			t.Errorf("%s: got %s, %v", address, got, err)
+		}
+	}
+}

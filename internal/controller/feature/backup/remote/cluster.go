@@ -222,12 +222,12 @@ func controllerURL(s string) (string, error) {
 // checkNoCredentials must precede the checks that quote an address. It does not parse the address, because a password
 // may make it invalid.
 func checkNoCredentials(field, address string) error {
-	if !strings.Contains(address, "@") {
+	if !strings.ContainsAny(address, "@?") {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidBackupConfig, "The address of the remote is not valid.").
-		Because("field '%s' contains a user name or a password", field).
-		Fix("Omit everything up to the @; credentials have their own fields.")
+		Because("field '%s' contains a user name or a password, or a query", field).
+		Fix("Omit everything up to the @ and from the ?; credentials have their own fields.")
 }
 
 // isBaseURL reports whether u is an HTTP or HTTPS URL with a host but no path, query or user.
