@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -145,6 +146,7 @@ func (c *Call) writeReply(w io.Writer, rc v1.ApiCallRc) {
 	if hasOnlyUUID(rc) {
 		rc.Details = ""
 	}
+	rc.Correction = c.App.withProgName(rc.Correction)
 	parts := [][2]string{{"Cause: ", rc.Cause}, {"Correction: ", rc.Correction}, {"", rc.Details}}
 	if severityOf(rc) == "success" { // there is nothing to correct, so it is advice
 		parts[1], parts[2] = parts[2], [2]string{"", rc.Correction}
@@ -194,4 +196,21 @@ func (c *Call) showLinstorReply(rc v1.ApiCallRc) {
 
 func indent(s string) string {
 	return "    " + strings.ReplaceAll(strings.TrimRight(s, "\n"), "\n", "\n    ")
+}
+
+var quotedCommand = regexp.MustCompile(`'([a-z-]+) ([a-z-]+)`)
+
+// withProgName makes the commands in a text ready to paste. The controller omits the name, which it does not know.
+func (a *App) withProgName(text string) string {
+	return quotedCommand.ReplaceAllStringFunc(text, func(start string) string {
+		list := a.Commands
+		for word := range strings.SplitSeq(start[1:], " ") {
+			i := slices.IndexFunc(list, func(c *Command) bool { return c.Name == word })
+			if i < 0 {
+				return start
+			}
+			list = list[i].Sub
+		}
+		return "'" + a.Prog + " " + start[1:]
+	})
 }

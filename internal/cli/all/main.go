@@ -157,6 +157,9 @@ func (d daemonBinary) run(ctx context.Context, words []string) error {
 		}
 		return &cli.Exit{Code: exit.ExitCode()}
 	}
+	if errors.Is(err, context.Canceled) && cmd.ProcessState != nil {
+		return nil // The binary has succeeded despite the interrupt.
+	}
 	if err != nil {
 		return fmt.Errorf("this command requires %s on this host: %w", d, err)
 	}

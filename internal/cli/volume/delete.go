@@ -34,7 +34,8 @@ func runDelete(ctx context.Context, c *cli.Call, api *client.Client) error {
 		return api.ResourceDefinitions.Delete(ctx, v.Name, o...)
 	}}
 	consequence := fmt.Sprintf("This deletes '%s' (%s) on all nodes.", v.Name, cli.FormatSize(v.SizeKiB))
-	if c.Args.Bool("with-snapshots") && v.Snapshots > 0 {
+	withSnapshots := c.Args.Bool("with-snapshots") && v.Snapshots > 0
+	if withSnapshots {
 		if isDone, err := deleteSnapshots(ctx, c, api, v, consequence); !isDone {
 			return err
 		}
@@ -42,6 +43,10 @@ func runDelete(ctx context.Context, c *cli.Call, api *client.Client) error {
 		return err
 	}
 	if isDone, err := ch.send(ctx, c, api); !isDone {
+		if err != nil && withSnapshots {
+			// A user has mounted or protected the volume, or taken a snapshot, between the two requests.
+			c.Warnf("The confirmed snapshots of '%s' have been deleted, although the volume's deletion failed.", v.Name)
+		}
 		return err
 	}
 	return showDeleted(ctx, c, api, v)
@@ -60,7 +65,7 @@ func deleteSnapshots(
 	for _, s := range snapshots {
 		in.SnapshotUUIDs, names = append(in.SnapshotUUIDs, s.UUID), append(names, s.Name)
 	}
-	ch := Change{Send: func(o ...client.Option) (*client.Reply, error) {
+	ch := Change{Subject: v.Name, Send: func(o ...client.Option) (*client.Reply, error) {
 		return api.ResourceDefinitions.PrepareDeletion(ctx, v.Name, in, o...)
 	}}
 	consequence += fmt.Sprintf(" It also deletes its snapshots (%s), which the trash does not keep. "+
@@ -68,7 +73,7 @@ func deleteSnapshots(
 	if err := ch.Confirm(ctx, c, api, v, consequence); err != nil {
 		return false, err
 	}
-	reply, err := ch.Send(c.Opts(client.Wait(true))...)
+	reply, err := ch.request(ctx, c, api, c.Opts(client.Wait(true))...)
 	if err != nil || c.Globals.DryRun || c.Globals.Curl {
 		if err = c.ShowChange(reply, err); err == nil && c.Globals.DryRun && !c.Globals.MachineReadable {
 			c.Printf("Would then delete '%s'.\n", v.Name)

@@ -62,3 +62,22 @@ func TestSetFailsWhileSurplusDisksRemain(t *testing.T) {
 		}
 	}
 }
+
+func TestDeleteSaysThatOnlyTheSnapshotsAreGone(t *testing.T) {
+	snapshots := 1
+	code, out := runWith(t, func(r *http.Request) string {
+		switch {
+		case r.Method == http.MethodPost:
+			snapshots = 0
+			return "[]"
+		case r.Method == http.MethodDelete:
+			return fmt.Sprintf(`[{"ret_code": %d, "message": "It is in use."}]`, v1.FailInUse)
+		case r.URL.Path == "/v1/volumes/db":
+			return fmt.Sprintf(`{"name": "db", "snapshots": %d}`, snapshots)
+		}
+		return `[{"name": "first"}]`
+	}, "volume delete db --with-snapshots --yes")
+	if code != cli.ExitAPI || !strings.Contains(out, "snapshots of 'db' have been deleted") {
+		t.Errorf("exit code %d; output:\n%s", code, out)
+	}
+}

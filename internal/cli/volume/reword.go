@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,10 +33,14 @@ func (ch Change) request(
 		case strings.Contains(rc.Cause, "it has no DRBD layer"):
 			rc.Cause = "it has no DRBD layer, so its data cannot be replicated to another node"
 			rc.Correction = fmt.Sprintf("Run '%s volume create NEW SIZE --group GROUP' with a group that has DRBD, "+
-				"mount both volumes, and copy the files with 'cp -a'.", c.Prog())
-		case strings.HasPrefix(rc.Correction, "Run 'resource-definition set-property") &&
-			strings.Contains(rc.Correction, keyProtection):
-			rc.Correction = fmt.Sprintf("Run '%s volume set %s --unprotect' first.", c.Prog(), rc.ObjRefs["RscDfn"])
+				"mount both volumes, and copy the files with 'cp -a'. That needs DRBD 9 on at least two nodes.",
+				c.Prog())
+		case strings.HasPrefix(rc.Correction, "Unmount it or "):
+			rc.Correction = fmt.Sprintf("Unmount it with '%s volume unmount %s' on that node, "+
+				"or stop the application that uses it.", c.Prog(), ch.Subject)
+		case strings.Contains(rc.Correction, keyProtection):
+			rc.Correction = fmt.Sprintf("Run '%s volume set %s --unprotect' first.", c.Prog(),
+				cmp.Or(rc.ObjRefs["RscDfn"], ch.Subject))
 		case slices.Contains([]string{"volume create", "volume set"}, strings.Join(c.Path, " ")): // have --replicas
 			rewordPlacement(ctx, api, rc)
 		}
@@ -93,7 +98,7 @@ func nodeShortage(ctx context.Context, api *client.Client, replicas int) string 
 	}
 }
 
-// rewordAttach rewords the refusal to attach a volume to a host that lacks one of its layers.
+// rewordAttach rewords the refusal to attach a volume to a host that is missing one of its layers.
 func (m *mounter) rewordAttach(err error) error {
 	for _, rc := range errorsOf(nil, err) {
 		if rc.RetCode.Number() == v1.FailSatelliteDoesNotSupportLayer.Number() {
