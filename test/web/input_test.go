@@ -11,6 +11,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
@@ -56,7 +57,7 @@ func TestPasswordInAddressIsNotRepeated(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.CreateRemote()
-	for _, address := range []string{"http://u:sesame@host", "u:a/sesame@host"} {
+	for _, address := range []string{"http://u:sesame@host", "u:a/sesame@host", "http://host/?token=sesame"} {
 		pages := submitForm(t, s, "/do/edit-bucket?remote=offsite", "endpoint", address) +
 			submitForm(t, s, "/do/add-bucket", "name", "other", "endpoint", address, "bucket", "b", "region", "r",
 				"key", "k", "secret", "s")
@@ -116,6 +117,12 @@ func volumeForms(t *testing.T) {
 	wantText(t, submitForm(t, s, "/do/clone?volume=plain", "name", "copy"), "holdfast volume clone plain copy")
 	s.Must("PUT", "/v1/nodes/n1", v1.NodeModify{OverrideProps: map[string]string{v1.PropSimulated: "true"}})
 	wantText(t, page("/nodes"), `n1</a> <small class="muted">simulated`, "n2</a></td>", "would be unavailable")
+
+	s.Must("POST", "/v1/resource-definitions/plain/snapshots", v1.Snapshot{Name: "first"})
+	wantNoText(t, submitForm(t, s, "/do/delete-volume?volume=plain", "confirm", "plain"), succeeded)
+	wantText(t, submitForm(t, s, "/do/delete-volume?volume=plain", "confirm", "plain", "snapshots", "delete"),
+		succeeded, "holdfast volume delete plain --with-snapshots")
+	s.Await("the deletion", func(w *model.World) bool { _, exists := w.Definitions.Get("plain"); return !exists })
 
 	const trash = `href="/storage#trash"`
 	wantText(t, submitForm(t, s, "/do/delete-volume?volume=web", "confirm", "web"), trash, "holdfast volume delete web")

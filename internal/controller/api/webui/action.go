@@ -115,6 +115,9 @@ func (s *Site) planAndExecute(r *http.Request, f page.Facts, a page.Action, p *p
 		p.Plan, p.PlanHash = nil, ""
 		p.Results, p.Errors = s.execute(r, calls)
 		p.AssignErrorsToFields(p.Errors)
+		if a.Remainder != nil && len(p.Results) > 0 {
+			p.Remainder = a.Remainder(f, r.Form)
+		}
 	}
 }
 
@@ -203,6 +206,10 @@ func (s *Site) execute(r *http.Request, calls []page.Call) (done, errs []v1.ApiC
 			} else {
 				done = append(done, msg)
 			}
+		}
+		if c.Next != nil && len(errs) == 0 {
+			nextDone, nextErrs := s.execute(r, []page.Call{*c.Next})
+			done, errs = append(done, nextDone...), nextErrs
 		}
 	}
 	return done, errs

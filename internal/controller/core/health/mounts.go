@@ -13,15 +13,20 @@ func (f *Collector) checkMounts(d *model.Definition, h Health) {
 		}
 		f.Add("mount "+m.Node+" "+d.Name, d.Name, func() v1.Alert {
 			return v1.Alert{
-				Kind:     v1.AlertFailed,
-				Severity: v1.AlertWarning,
-				Node:     m.Node,
-				Message:  "The mount of the volume needs attention.",
-				Cause:    m.status.MountProblem,
-				Correction: "Fix the cause. To stop the attempts, run 'holdfast volume unmount " + d.Name +
-					"' there. Mounting it again grows ext4 offline.",
-				Command: "holdfast explain resource " + d.Name,
+				Kind:       v1.AlertFailed,
+				Severity:   v1.AlertWarning,
+				Node:       m.Node,
+				Message:    "The mount of the volume needs attention.",
+				Cause:      m.status.MountProblem,
+				Correction: MountCorrection(d.Name),
+				Command:    "holdfast explain resource " + d.Name,
 			}
 		})
 	}
+}
+
+// MountCorrection returns the advice for a mount problem of a resource.
+func MountCorrection(resource string) string {
+	return "Fix the cause. To stop the attempts, run 'holdfast volume unmount " + resource +
+		"' on that node. Mounting it again grows ext4 offline."
 }

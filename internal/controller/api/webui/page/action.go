@@ -37,6 +37,8 @@ type Action struct {
 	Confirm func(Facts, url.Values) string
 	// Back returns the link to the object of the action.
 	Back func(url.Values) Link
+	// Remainder, if set, says what is still to happen after the calls have succeeded, or returns "".
+	Remainder func(Facts, url.Values) string
 	// Related, if set, is a further link on the page with the result.
 	Related Link
 }
@@ -68,6 +70,8 @@ type Call struct {
 	Method, Path string
 	Body         any
 	Command      string
+	// Next, if set, is sent once this call has succeeded. It has no plan, so this call must check that it is possible.
+	Next *Call
 }
 
 // ActionPage is the page of an action: its form, the plan if it has been requested, and the result.
@@ -97,6 +101,8 @@ type ActionPage struct {
 	// Back links to the page on which the action started, and Next links to its result.
 	Back, Next Link
 	Related    Link
+	// Remainder is the result of Action.Remainder.
+	Remainder string
 }
 
 // Actions returns all actions of the web UI.

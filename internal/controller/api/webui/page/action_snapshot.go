@@ -123,7 +123,7 @@ func cloneAction() Action {
 			if len(nodes) > 0 {
 				words = append(append(words, "--target-nodes"), nodes...)
 			}
-			if pool == "" && len(nodes) == 0 && v.Get("node") == "" { // options that 'volume clone' lacks
+			if pool == "" && len(nodes) == 0 && v.Get("node") == "" { // options that 'volume clone' does not have
 				words[1] = "volume"
 			}
 			return Call{

@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -80,7 +81,8 @@ func growAction() Action {
 		Split:  splitByVolume,
 		Text: "The volume remains available. A file system that 'holdfast volume mount' has mounted grows with it; " +
 			"grow any other afterwards.",
-		Resolve: resolveGrowth,
+		Resolve:   resolveGrowth,
+		Remainder: pendingGrowth,
 		Fields: func(f Facts, v url.Values) []Field {
 			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or +5G"}
 			out := []Field{hiddenField("volume"), size}
@@ -138,6 +140,18 @@ func resolveGrowth(f Facts, v url.Values) {
 	}
 }
 
+// pendingGrowth names the mounted file systems, which their nodes grow only after the API has responded.
+func pendingGrowth(f Facts, v url.Values) string {
+	for _, volume := range v["volume"] {
+		for r := range f.World.Resources.Under(volume) {
+			if st, ok := f.World.ResourceStatus.Get(r.Definition, r.Node); ok && len(st.FilledKiB) > 0 {
+				return "A mounted file system has yet to grow. If it cannot, the page of its volume says why."
+			}
+		}
+	}
+	return ""
+}
+
 // confirmDeletion returns the confirmation text: the volume name, or the word "delete" for several volumes.
 // The number of volumes is not used as the text, because it changes if some of them are skipped.
 func confirmDeletion(_ Facts, v url.Values) string {
@@ -157,10 +171,43 @@ func deleteVolumeAction() Action {
 		Confirm: confirmDeletion,
 		Related: Link{"Trash", "/storage#trash"},
 		Back:    func(url.Values) Link { return Link{"Volumes", "/volumes"} },
-		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume")} },
-		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume")),
-				Command: commandLine("holdfast", "volume", "delete", v.Get("volume"))}, nil
-		},
+		Fields:  deletionFields,
+		Resolve: resolveDeletion,
+		Call:    deletionCall,
 	}
+}
+
+func deletionFields(f Facts, v url.Values) []Field {
+	out := []Field{hiddenField("volume")}
+	if n := len(slices.Collect(f.World.UserSnapshots(v.Get("volume")))); n > 0 && len(v["volume"]) == 1 {
+		out = append(out, Field{Name: "snapshots", Label: "Its " + FormatCount(n, "snapshot"), Kind: "select",
+			Options: []Option{{"", "must be deleted first"}, {"delete", "delete for good"}},
+			Help:    "The trash does not keep snapshots. Backups in buckets remain."})
+	}
+	return out
+}
+
+// resolveDeletion lists the volume and its snapshots by UUID, so that a new snapshot changes the plan.
+func resolveDeletion(f Facts, v url.Values) {
+	v.Del("snapshot_uuid")
+	d, ok := f.World.Definitions.Get(v.Get("volume"))
+	if !ok || v.Get("snapshots") != "delete" {
+		return
+	}
+	v.Set("uuid", d.UUID)
+	for s := range f.World.UserSnapshots(d.Name) {
+		v.Add("snapshot_uuid", s.UUID)
+	}
+}
+
+func deletionCall(v url.Values) (Call, []FieldError) {
+	volume := v.Get("volume")
+	deletion := Call{Method: "DELETE", Path: apiPath("resource-definitions", volume),
+		Command: commandLine("holdfast", "volume", "delete", volume)}
+	if !v.Has("snapshot_uuid") {
+		return deletion, nil
+	}
+	return Call{Method: "POST", Path: apiPath("resource-definitions", volume, "prepare-deletion"),
+		Body:    v1.ResourceDefinitionPrepareDeletion{UUID: v.Get("uuid"), SnapshotUUIDs: v["snapshot_uuid"]},
+		Command: commandLine("holdfast", "volume", "delete", volume, "--with-snapshots"), Next: &deletion}, nil
 }

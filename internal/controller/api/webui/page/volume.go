@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -153,6 +154,10 @@ func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h health.
 	out.Modifiable = r.Deleting == nil && d.Deleting == nil
 	out.Missing, out.Reason, out.Correction = e.Missing,
 		e.Reason, e.Correction
+	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && st.MountProblem != "" {
+		out.Missing = strings.TrimSpace(out.Missing + " The mount needs attention: " + st.MountProblem)
+		out.Correction = cmp.Or(out.Correction, health.MountCorrection(d.Name))
+	}
 	return out
 }
 
