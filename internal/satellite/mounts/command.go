@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/satellite/identity"
-	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 )
 
 // The subcommands that 'holdfast volume mount' and 'holdfast volume unmount' run. CheckCommand runs before the
@@ -64,7 +63,7 @@ func openTable(node string, load func([]string) (*config.Satellite, error)) (Tab
 	}
 	// After a plain 'su', PATH omits the directories of blkid and mkfs.
 	_ = os.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin:/sbin") // fails only for invalid names
-	return NewTable(s.StateDir, oshost.New())
+	return NewTable(s.StateDir, newHost())
 }
 
 func (t Table) run(ctx context.Context, st daemon.Streams, command string, e Entry) (err error) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
-	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
@@ -80,7 +79,7 @@ func isBlank(ctx context.Context, device string, progress io.Writer) (bool, erro
 		case !bytes.Equal(block[:n], zeros[:n]):
 			return false, nil
 		case errors.Is(err, io.EOF):
-			if process := oshost.FindOpener(device); process != "" {
+			if process := findOpener(device); process != "" {
 				return false, fmt.Errorf("%s is in use by %s; stop it first", device, process)
 			}
 			return total > 0, nil

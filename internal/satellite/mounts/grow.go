@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
@@ -82,7 +81,7 @@ func checkUnused(device string) error {
 		return err
 	}
 	defer f.Close() // read-only
-	if process := oshost.FindOpener(device); process != "" {
+	if process := findOpener(device); process != "" {
 		return fmt.Errorf("%s is in use by %s; stop it first", device, process)
 	}
 	return nil

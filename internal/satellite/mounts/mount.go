@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -31,7 +30,7 @@ func (t Table) Mount(ctx context.Context, e Entry, notes io.Writer) (formatted b
 	if err != nil {
 		return formatted, err
 	}
-	lock, err := t.lock(syscall.LOCK_EX)
+	lock, err := t.lock(true)
 	if err != nil {
 		return formatted, err
 	}
@@ -115,7 +114,7 @@ func (t Table) mount(ctx context.Context, e Entry) error {
 func (t Table) Unmount(ctx context.Context, e Entry) (Entry, error) {
 	unknown := fmt.Errorf("'%s' was not mounted on this host with 'holdfast volume mount'; run the command on the "+
 		"node where 'holdfast volume list' shows it in use, or use umount", e.name())
-	lock, err := t.lock(syscall.LOCK_EX)
+	lock, err := t.lock(true)
 	if errors.Is(err, fs.ErrNotExist) {
 		return e, unknown
 	}

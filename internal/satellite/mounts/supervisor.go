@@ -70,8 +70,8 @@ func (sv *Supervisor) Run(ctx context.Context, started func()) {
 }
 
 func (sv *Supervisor) pass(ctx context.Context, now time.Time) {
-	lock, err := sv.Table.lock(syscall.LOCK_EX | syscall.LOCK_NB)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EWOULDBLOCK) {
+	lock, err := sv.Table.lock(false)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EAGAIN) {
 		return // nothing has ever been mounted, or a command is running
 	}
 	if err == nil {

@@ -20,7 +20,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -110,13 +109,13 @@ func (t Table) put(e Entry) error {
 	return atomicfile.Write(t.path(e), data)
 }
 
-// lock excludes other processes until the result is closed. how is syscall.LOCK_EX, possibly with LOCK_NB.
-func (t Table) lock(how int) (*os.File, error) {
+// lock excludes other processes until the result is closed. Without wait, it may fail with syscall.EAGAIN.
+func (t Table) lock(wait bool) (*os.File, error) {
 	f, err := os.Open(t.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), how); err != nil {
+	if err := flock(f, wait); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
