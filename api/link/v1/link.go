@@ -307,6 +307,8 @@ type PoolReport struct {
 	MetaPercent    float64 `json:"meta_percent"`
 	GranularityKiB int64   `json:"granularity_kib,omitempty"`
 	MinIOSizeBytes int64   `json:"min_io_size_bytes,omitempty"`
+	// ChunkKiB is the unit in which a thin pool allocates and frees space, or 0 if that is GranularityKiB.
+	ChunkKiB int64 `json:"chunk_kib,omitempty"`
 	// Identity identifies the pool's backing storage: a mount point or the UUID of a volume group.
 	Identity string `json:"identity,omitempty"`
 	// FullCopyReason explains why a snapshot in this pool requires a slow copy of all data. It is empty if

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -168,7 +169,7 @@ func collectStorageFacts(w *model.World, d *model.Definition, number int) storag
 		}
 		thin = thin && capability.Of(p.Kind).Has(capability.Discards) && len(r.Stack) == 2
 		if out.discardBytes >= 0 {
-			out.discardBytes = max(out.discardBytes, st.GranularityKiB<<10)
+			out.discardBytes = max(out.discardBytes, cmp.Or(st.ChunkKiB, st.GranularityKiB)<<10)
 		}
 	}
 	if !thin && out.discardBytes >= 0 {

@@ -153,3 +153,18 @@ func TestDiscardGranularity(t *testing.T) {
 	off.add("n0", model.Diskful)
 	off.wantProps(map[string]string{keyResyncDiscard: "", keyDiscard: ""})
 }
+
+// A resync writes each range that is not entirely zero, so a range larger than a chunk inflates the new replica.
+func TestDiscardGranularityIsTheChunkSize(t *testing.T) {
+	c := newCluster(t, 1, 1)
+	c.setPool("n0", 512, 4096, "9.34.0")
+	c.do(func(tx *model.Tx) error {
+		st, _ := tx.PoolStatus.Get("n0", "pool")
+		next := *st
+		next.ChunkKiB = 64
+		tx.SetPoolStatus(&next)
+		return nil
+	})
+	c.add("n0", model.Diskful)
+	c.wantProps(map[string]string{keyResyncDiscard: "65536", keyDiscard: "65536"})
+}

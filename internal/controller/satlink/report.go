@@ -239,6 +239,7 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 		DataPercent:    p.DataPercent,
 		MetaPercent:    p.MetaPercent,
 		GranularityKiB: p.GranularityKiB,
+		ChunkKiB:       p.ChunkKiB,
 		MinIOSizeBytes: p.MinIOSizeBytes,
 		FullCopyReason: p.FullCopyReason,
 		Leftovers:      p.LeftoverResources,

@@ -128,6 +128,7 @@ func poolReport(p provider.Pool, st provider.PoolState, err error) link.PoolRepo
 	rep := link.PoolReport{Name: p.Name, FreeKiB: st.Space.FreeKiB, TotalKiB: st.Space.TotalKiB,
 		DataPercent: st.Space.DataPercent, MetaPercent: st.Space.MetaPercent,
 		Identity: st.Identity, GranularityKiB: st.Space.GranularityKiB, MinIOSizeBytes: st.Space.MinIOSizeBytes,
+		ChunkKiB:       st.Space.ChunkKiB,
 		FullCopyReason: st.FullCopyReason,
 		Unzeroed:       st.UnzeroedChunkKiB > 0,
 		Degraded:       st.Degraded}

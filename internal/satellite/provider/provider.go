@@ -126,6 +126,8 @@ type Space struct {
 	MetaPercent float64
 	// GranularityKiB is the unit to which volume sizes are rounded up.
 	GranularityKiB int64
+	// ChunkKiB is the unit in which a thin pool allocates and frees space, or 0 if that is GranularityKiB.
+	ChunkKiB int64
 	// MinIOSizeBytes is the logical block size of the backing devices, or 0 if unknown.
 	MinIOSizeBytes int64
 }

@@ -116,8 +116,10 @@ type PoolStatus struct {
 	// DataPercent and MetaPercent are the used shares of a thin pool's data and metadata space.
 	DataPercent float64
 	MetaPercent float64
-	// GranularityKiB is the unit in which the pool allocates space; 0 if it was not reported.
+	// GranularityKiB is the unit to which the pool rounds sizes up; 0 if it was not reported.
 	GranularityKiB int64
+	// ChunkKiB is as in link.PoolReport.
+	ChunkKiB       int64
 	MinIOSizeBytes int64
 	// FullCopyReason is why a snapshot in this pool copies all data; empty if snapshots share their data.
 	FullCopyReason string

@@ -56,6 +56,7 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f scanResult) provider
 	s.Space.TotalKiB = l.Size.kib()
 	s.Space.DataPercent, s.Space.MetaPercent = float64(l.Data), float64(l.Meta)
 	s.Space.GranularityKiB, s.Space.MinIOSizeBytes = thinGranularity(g.Extent.kib(), l.Chunk.kib()), g.blockBytes
+	s.Space.ChunkKiB = l.Chunk.kib()
 	if l.Data >= 0 {
 		s.Space.FreeKiB = int64(float64(l.Size.kib()) * (100 - float64(l.Data)) / 100)
 	}
