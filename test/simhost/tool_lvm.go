@@ -119,14 +119,14 @@ func (l *LVM) addVG(name string, tags, disks []string) error {
 // AddThinPool creates a thin pool that uses all free space of a volume group, apart from the pool's metadata
 // volume and LVM's spare metadata volume.
 func (l *LVM) AddThinPool(vg, name string) (err error) {
-	l.m.withLock(func() { err = l.addThinPool(l.vgs[vg], name, nil) })
+	l.m.withLock(func() { err = l.addThinPool(l.vgs[vg], name, nil, 100) })
 	return err
 }
 
-func (l *LVM) addThinPool(g *volGroup, name string, tags []string) error {
+func (l *LVM) addThinPool(g *volGroup, name string, tags []string, percentOfFree int64) error {
 	const metadataExtents = 4
 	v := &logVol{vg: g, name: name, tags: tags, segType: "thin-pool", active: true, content: newContent()}
-	n := g.freeExtents() - 2*metadataExtents
+	n := g.freeExtents()*percentOfFree/100 - 2*metadataExtents
 	if n <= 0 || !v.allocate(g.pvs, n+2*metadataExtents) {
 		return fmt.Errorf("no space for thin pool %s", name)
 	}

@@ -1,6 +1,7 @@
 package simhost
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -60,10 +61,11 @@ func tagList(o options) []string {
 }
 
 func (l *LVM) createPool(c hostio.Cmd, g *volGroup, o options) hostio.Result {
-	if o.values["extents"] != "100%FREE" {
-		return notModeled(c, "a thin pool that does not use all free space")
+	var percent int64
+	if _, err := fmt.Sscanf(o.values["extents"], "%d%%FREE", &percent); err != nil {
+		return notModeled(c, "a thin pool whose size is not a share of the free space")
 	}
-	if err := l.addThinPool(g, o.values["name"], tagList(o)); err != nil || l.m.diskFull {
+	if err := l.addThinPool(g, o.values["name"], tagList(o), percent); err != nil || l.m.diskFull {
 		delete(g.lvs, o.values["name"])
 		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.",
 			g.name, g.freeExtents(), g.freeExtents()+1)

@@ -115,7 +115,9 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 func createThinPool(want provider.DevicePool, opts toolopt.Options, b backing) provider.Step {
 	args := []string{"--yes", "--type", "thin-pool", "--addtag", poolTagPrefix + want.Name, "--name", b.thinPool}
 	if !opts.Has("--extents", "--size") {
-		args = append(args, "--extents", "100%FREE")
+		// Full metadata needs a repair, and a pool cannot shrink to make room for more. The rest suffices to triple the
+		// metadata and its spare.
+		args = append(args, "--extents", "99%FREE")
 	}
 	if !opts.Has("--poolmetadatasize") {
 		args = append(args, "--poolmetadatasize", formatKiB(metadataKiB(want.Devices)))
