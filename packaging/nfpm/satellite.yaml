@@ -52,6 +52,9 @@ contents:
   - src: packaging/examples/linstor_satellite.toml
     dst: /usr/share/doc/holdfast-satellite/examples/linstor_satellite.toml
     file_info: {mode: 0644}
+  - src: packaging/examples/volume.fio
+    dst: /usr/share/doc/holdfast-satellite/examples/volume.fio
+    file_info: {mode: 0644}
   - src: packaging/examples/snapshot-hooks/postgresql
     dst: /usr/share/doc/holdfast-satellite/examples/snapshot-hooks/postgresql
     file_info: {mode: 0644}

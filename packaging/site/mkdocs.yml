@@ -62,6 +62,7 @@ nav:
       - operations/install-drbd.md
       - operations/install.md
       - operations/sizing.md
+      - operations/tuning.md
       - operations/authentication.md
       - operations/certificates.md
       - operations/web-ui.md

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
-	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // The UUIDs of the default objects are the same in every cluster, and clients know them.
@@ -39,16 +38,8 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 		if !fresh {
 			return nil
 		}
-		props := map[string]string{
-			keyClusterID:                             cluster,
-			prop.KeyTrashRetention:                   "24",
-			"DrbdOptions/auto-quorum":                "io-error",
-			"DrbdOptions/auto-add-quorum-tiebreaker": "True",
-			"DrbdOptions/auto-diskful-allow-cleanup": "True",
-			"DrbdOptions/AutoEvictAllowEviction":     "True",
-			"DrbdOptions/auto-verify-algo-allowed-list": "crct10dif-pclmul;crct10dif-generic;sha384-generic;" +
-				"sha512-generic;sha256-generic;md5-generic",
-		}
+		props := defaultProps()
+		props[keyClusterID] = cluster
 		tx.SetController(&model.Controller{Props: props})
 		for name, id := range map[string]string{
 			model.DefaultPool:         uuidDefaultPool,

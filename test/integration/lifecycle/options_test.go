@@ -121,7 +121,7 @@ func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string
 	c.Spawn("opts", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	time.Sleep(time.Minute) // simulated time
-	before := readResourceFile(t, c, "n1")
+	before, defaults := readResourceFile(t, c, "n1"), c.World().Props()
 	c.Must(endpoint[0], endpoint[1], v1.VolumeModify{OverrideProps: values})
 	time.Sleep(time.Minute) // simulated time
 	text := readResourceFile(t, c, "n1")
@@ -139,11 +139,15 @@ func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string
 	if st.Problem != nil {
 		t.Errorf("the replica has a problem: %+v", st.Problem)
 	}
-	var keys []string
+	undo := v1.VolumeModify{OverrideProps: map[string]string{}}
 	for key := range values {
-		keys = append(keys, key)
+		if value, hadValue := defaults[key]; hadValue && class == prop.Controller {
+			undo.OverrideProps[key] = value
+		} else {
+			undo.DeleteProps = append(undo.DeleteProps, key)
+		}
 	}
-	c.Must(endpoint[0], endpoint[1], v1.VolumeModify{DeleteProps: keys})
+	c.Must(endpoint[0], endpoint[1], undo)
 	time.Sleep(time.Minute) // simulated time
 	if after := readResourceFile(t, c, "n1"); after != before {
 		t.Errorf("file after unsetting all options:\n%s\nwant:\n%s", after, before)

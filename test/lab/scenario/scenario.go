@@ -120,6 +120,9 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "layers/adopt-from-linstor", Nodes: 2, Binaries: true, Run: adoptLayers},
 		{Name: "layers/filesystem-qos", Modules: drbd, Binaries: true, Run: fileSystemAndLimits},
 		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
+		{Name: "replicated/thin-replica-added", Nodes: 2, Modules: drbd, Binaries: true, Run: thinReplicaAdded},
+		{Name: "bench/stall-after-power-loss", Modules: drbd, Binaries: true, Run: stallAfterPowerLoss},
+		{Name: "bench/fio-against-stock", Nodes: 2, Modules: drbd, Binaries: true, Run: fioAgainstStock},
 		{Name: "bench/spawn-against-script", Modules: drbd, Binaries: true, Run: spawnAgainstScript},
 	}, doctorScenarios(drbd), []Scenario{
 		{Name: "torture/drbd-on-lvm-thin", Nodes: vm.MaxNodes, Modules: drbd, Binaries: true, Unbounded: true,

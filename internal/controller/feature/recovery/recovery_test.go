@@ -529,3 +529,20 @@ func TestImportOrphan(t *testing.T) {
 		}
 	})
 }
+
+// A node can hang if the activity log of a running volume is resized.
+func TestRecoverDropsTheDefaultsOfTheNewCluster(t *testing.T) {
+	run(t, func(c fixture) {
+		const key = "DrbdOptions/Disk/al-extents"
+		c.Must("POST", "/v1/controller/properties", map[string]any{"delete_props": []string{key}})
+		c.HoldOpen("n1")
+		c.loseDatabase(nodes()...)
+		settle()
+		if c.World().Props()[key] == "" {
+			c.t.Fatal("the new cluster has no default")
+		}
+		c.Must("POST", recoveryPath, nil)
+		c.unlock()
+		c.expectUnchangedNodes()
+	})
+}
