@@ -46,7 +46,7 @@ func thinReplicaAdded(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	for _, name := range []string{"stock", "vol"} {
 		c.runCLI(ctx, t, "resource-definition", "create", name)
-		c.runCLI(ctx, t, "volume-definition", "create", name, "1G")
+		c.runCLI(ctx, t, "volume-definition", "create", name, "512M")
 		if name == "stock" {
 			c.runCLI(ctx, t, "resource-definition", "drbd-options", name, "--c-max-rate", "100M",
 				"--c-min-rate", "250K", "--resync-rate", "250K", "--c-fill-target", "50K", "--max-buffers", "2048")

@@ -82,6 +82,7 @@ func All() []Scenario {
 			Run: replacementsWhileOffline},
 		{Name: "replicated/failed-disk", Modules: drbd, Binaries: true, Run: failedDisk},
 		{Name: "replicated/dead-idle-disk", Modules: drbd, Binaries: true, Run: deadIdleDisk},
+		{Name: "replicated/power-cut-during-resync", Modules: drbd, Binaries: true, Run: powerCutDuringResync},
 		{Name: "replicated/isolated-primary", Modules: drbd, Binaries: true, Run: isolatedPrimary},
 		{Name: "replicated/grow-under-load", Modules: drbd, Binaries: true, Run: growUnderLoad},
 		{Name: "replicated/twenty-at-once", Modules: drbd, Binaries: true, Run: spawnTwenty},
