@@ -164,13 +164,16 @@ func (d *drbdMD) peerFlags(id int) (w uint32) {
 	for _, f := range []struct {
 		on  bool
 		bit uint32
-	}{{d.SeenDiskful[id], 1 << 4}, {d.KnownNodes[id], 1 << 16}, {hasSlot, 1 << 31}} {
+	}{{d.isInvalidated(id), 1 << 3}, {d.SeenDiskful[id], 1 << 4}, {d.KnownNodes[id], 1 << 16}, {hasSlot, 1 << 31}} {
 		if f.on {
 			w |= f.bit
 		}
 	}
 	return w
 }
+
+// isInvalidated reports whether a disk must receive all data from a peer.
+func (d *drbdMD) isInvalidated(id int) bool { return !d.Consistent && d.NeedsFullSync[id] }
 
 // forget frees a peer's bitmap slot and removes all information about the peer.
 func (d *drbdMD) forget(id int) {

@@ -63,12 +63,24 @@ func (d *DRBD) powerLoss() {
 	for _, r := range d.sortedResources() {
 		for _, v := range r.sortedVols() {
 			d.m.removeDevice(v.dev.Path)
+			r.loseResyncedData(v)
 		}
 	}
 	clear(d.res)
 	clear(d.reported)
 	d.events, d.log = nil, nil
 	d.net.settle()
+}
+
+// loseResyncedData models the worst case of a power loss of a sync target: all data is acknowledged, but has not
+// reached the disk.
+func (r *drbdRes) loseResyncedData(v *drbdVol) {
+	for _, l := range r.links {
+		source, peer := l.peerEnd(), l.vols[v.nr]
+		if source != nil && peer != nil && (peer.repl == replSyncTarget || peer.repl == replPausedTarget) {
+			clear(source.res.vols[v.nr].md.Dirty[r.nodeID])
+		}
+	}
 }
 
 // FailDisk makes the backing device of a volume fail, so that DRBD detaches it. The state Failed appears only

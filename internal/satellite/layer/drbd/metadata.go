@@ -31,6 +31,8 @@ type Metadata struct {
 	Bitmap map[int]drbd.UUID
 	// Slots lists the node IDs that have a bitmap slot.
 	Slots []int
+	// FullSync lists the node IDs toward which all blocks become out of sync when the disk is attached.
+	FullSync []int
 	// KnownPeers lists the node IDs that were once in the cluster or that a peer has reported. Until they are
 	// forgotten, they count as voters even if they have no bitmap slot.
 	KnownPeers []int
@@ -62,12 +64,13 @@ func (m Metadata) ForPeer(node string, peerID int) drbd.Replica {
 }
 
 // Metadata flags. flagDiskConsistent means that the disk holds consistent data, flagPeerSeen that a peer was
-// seen with a disk, and flagPeerExists that a peer was known at all.
+// seen with a disk, flagPeerExists that a peer was known at all, and flagPeerFullSync that its bitmap is to be filled.
 const (
 	flagDiskConsistent = 1 << 0
 
-	flagPeerSeen   = 1 << 4
-	flagPeerExists = 1 << 16
+	flagPeerFullSync = 1 << 3
+	flagPeerSeen     = 1 << 4
+	flagPeerExists   = 1 << 16
 )
 
 const noMetadataMessage = "No valid meta data found"
@@ -185,13 +188,7 @@ func (d *dumpParser) parseKeyValue(l string) error {
 	case "flags":
 		var flags uint64
 		flags, err = strconv.ParseUint(val, 0, 32)
-		switch {
-		case err != nil: // returned below
-		case d.peer < 0:
-			md.Inconsistent = flags&flagDiskConsistent == 0
-		case flags&(flagPeerSeen|flagPeerExists) != 0:
-			md.KnownPeers = append(md.KnownPeers, d.peer)
-		}
+		d.addFlags(flags)
 	case "bitmap-index":
 		if !strings.HasPrefix(val, "-") {
 			md.Slots = append(md.Slots, d.peer)
@@ -201,4 +198,17 @@ func (d *dumpParser) parseKeyValue(l string) error {
 		return fmt.Errorf("%s: %w", key, err)
 	}
 	return nil
+}
+
+func (d *dumpParser) addFlags(flags uint64) {
+	if d.peer < 0 {
+		d.md.Inconsistent = flags&flagDiskConsistent == 0
+		return
+	}
+	if flags&(flagPeerSeen|flagPeerExists) != 0 {
+		d.md.KnownPeers = append(d.md.KnownPeers, d.peer)
+	}
+	if flags&flagPeerFullSync != 0 {
+		d.md.FullSync = append(d.md.FullSync, d.peer)
+	}
 }

@@ -138,6 +138,7 @@ func (p *planner) prepareMetadata(v Volume) error {
 	if create != nil && l.Meta.IsFresh() {
 		return p.setInitialGIs(v, *create, l.Meta)
 	}
+	p.restartInterruptedResync(v, l.Meta)
 	return nil
 }
 
