@@ -98,6 +98,11 @@ func TestResourceConnection(t *testing.T) {
 		const proxy = "/v1/resource-definitions/db/drbd-proxy"
 		e.mustSend("PUT", path,
 			`{"override_props":{"DrbdOptions/Net/ping-int":"5","Paths/p/n1":"default","Paths/p/n2":"default"}}`)
+		for _, node := range []string{"n1", "n2"} {
+			e.Node(node).DRBD.InstallProxy()
+			e.mustSend("PUT", "/v1/nodes/"+node+"/reconnect", "")
+		}
+		time.Sleep(30 * time.Second) // simulated time
 		e.mustSend("POST", proxy+"/enable/n1/n2", "")
 		c := decode[v1.ResourceConnection](e.mustSend("GET", path, ""))
 		nodesOK := c.NodeA == "n1" && c.NodeB == "n2"

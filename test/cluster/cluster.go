@@ -233,10 +233,11 @@ func (n *Node) Start(log *slog.Logger) {
 	if !wrapsDisks {
 		disks = process
 	}
+	stack := layers.Layers() // shared, so that the agent uses the tools that a handshake has found
 	ag := agent.New(agent.Config{
 		Host:       host,
 		Providers:  all.Providers(),
-		Layers:     layers.Layers(),
+		Layers:     stack,
 		Finishers:  layers.Finishers(),
 		Log:        log,
 		Workers:    config.DefaultSatellite().Workers,
@@ -257,6 +258,7 @@ func (n *Node) Start(log *slog.Logger) {
 		Level:       new(slog.LevelVar),
 		Version:     "test",
 		Host:        host,
+		Layers:      stack,
 		Node:        n.Name,
 		StateDir:    "/var/lib",
 		ExtFileDirs: n.cluster.ExtFileDirs,

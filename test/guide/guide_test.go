@@ -83,6 +83,7 @@ func runSection(t *testing.T, file string, lines []string, first int, requests m
 	for _, name := range r.hosts {
 		n := c.AddNode(name, 1<<30)
 		n.Stop()
+		n.DRBD.InstallProxy()
 		simhost.NewLVM(n.Machine)
 		simhost.NewCaches(n.Machine)
 		simhost.NewNVMe(n.Machine, fabric)

@@ -73,6 +73,7 @@ func (w *world) newHost(ts *testscript.TestScript, name string) *host {
 	h.machine.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: poolBytes, Reflink: true})
 	if w.network != nil {
 		h.drbd = simhost.NewDRBD(h.machine, w.network)
+		h.drbd.InstallProxy()
 		simhost.NewLUKS(h.machine)
 	}
 	w.hosts[name] = h

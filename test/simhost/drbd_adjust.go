@@ -134,6 +134,11 @@ func (d *DRBD) linkSteps(
 		}
 		if !maps.Equal(old.opts, w.opts) {
 			add(func() *hostio.Result {
+				if old.state == linkConnected && old.hasTLSOption() != w.hasTLSOption() {
+					f := fail(10, "%s: Failure: (162) Invalid configuration request\nadditional info from kernel:\n"+
+						"transport net_conf_change failed: -22", r.name)
+					return &f
+				}
 				old.opts = w.opts
 				d.m.noteChange()
 				return nil
@@ -162,7 +167,8 @@ func (d *DRBD) linkSteps(
 // linkOf converts a connection section to this host's end of the connection. It returns nil if the section
 // does not involve this host.
 func (d *DRBD) linkOf(conf *drbdConf, conn drbdConn, r *drbdRes) *drbdLink {
-	l := &drbdLink{res: r, state: linkStandAlone, opts: conn.net, established: -1, vols: map[int]*drbdPeer{}}
+	l := &drbdLink{res: r, state: linkStandAlone, opts: d.knownNetOptions(conn.net), established: -1,
+		vols: map[int]*drbdPeer{}}
 	for _, p := range conn.paths {
 		for name, addr := range p {
 			local, isLocal := p[d.m.name]

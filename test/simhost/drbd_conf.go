@@ -322,6 +322,9 @@ func (d *DRBD) loadConfig(onlyFile string, stdin []byte) (map[string]*drbdConf, 
 			return nil, &r
 		}
 		confs, err := parseResourceFile(f, data)
+		if err == nil {
+			err = d.checkKeywords(confs)
+		}
 		if err != nil {
 			r := fail(10, "%s:1: Parse error: %v", f, err)
 			return nil, &r

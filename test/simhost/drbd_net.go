@@ -202,7 +202,7 @@ func (l *drbdLink) usablePath(o *drbdLink) int {
 func (l *drbdLink) tryConnect() bool {
 	o := l.peerEnd()
 	bothConnecting := l.state == linkConnecting && o != nil && o.state == linkConnecting
-	if !bothConnecting || l.usablePath(o) < 0 {
+	if !bothConnecting || l.usablePath(o) < 0 || l.isEncrypted() != o.isEncrypted() {
 		return false
 	}
 	a, b := l.res, o.res

@@ -210,6 +210,12 @@ type DRBDReport struct {
 	Links          []DRBDLink `json:"links,omitempty"`
 	// Warnings lists problems that the user should know about and that no step is allowed to fix.
 	Warnings []string `json:"warnings,omitempty"`
+	// Unapplied has a sentence for each setting of a user that is not in effect on the node.
+	Unapplied []string `json:"unapplied,omitempty"`
+	// ClearText lists the peers whose connection should use TLS but does not.
+	ClearText []string `json:"clear_text,omitempty"`
+	// TLSBlocker says why the node cannot use TLS, if it refuses to connect to a peer for that reason.
+	TLSBlocker string `json:"tls_blocker,omitempty"`
 	// DiskKept reports that the only remaining task is to detach a disk, which has to wait until peers have
 	// its data.
 	DiskKept bool `json:"kept,omitempty"`

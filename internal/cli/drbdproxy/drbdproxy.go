@@ -23,7 +23,8 @@ func connectionArgs(s *args.Spec) {
 }
 
 func enable() *cli.Command {
-	return &cli.Command{Name: "enable", Aliases: []string{"e"}, Short: "Enables DRBD Proxy between two nodes.",
+	return &cli.Command{Name: "enable", Aliases: []string{"e"},
+		Short: "Enables DRBD Proxy between two nodes that have it installed.",
 		Args: func(s *args.Spec) {
 			s.Opt("-p,--port", "port of the proxy").Range(1, 65535)
 			connectionArgs(s)

@@ -43,6 +43,9 @@ func authorizeChange(r *route.Request, tx *model.Tx) error {
 	if err := cmp.Or(netoptions.CheckActivityLogs(tx), replica.CheckFileSystems(tx)); err != nil {
 		return err
 	}
+	if err := checkSupport(r, tx); err != nil {
+		return err
+	}
 	if strings.HasPrefix(r.Route.Path(), "/v1/nodes/") {
 		// Replicas that replace those of a node must not be blocked by the quota of a tenant.
 		return cmp.Or(destruction.Approve(tx), gateway.CheckChange(tx))
@@ -52,6 +55,19 @@ func authorizeChange(r *route.Request, tx *model.Tx) error {
 	}
 	_, err := preparedChange(r, tx)
 	return err
+}
+
+// checkSupport rejects settings that a node cannot apply. Restoring data and vacating a node matter more, and the user
+// may be unable to change the settings that come with the data. They raise an alert instead.
+func checkSupport(r *route.Request, tx *model.Tx) error {
+	isUnder := func(prefix string) bool { return strings.HasPrefix(r.Route.Path(), prefix) }
+	switch {
+	case r.Param("snapshot") != "", isUnder("/v1/trash/"), isUnder("/v1/remotes/"), isUnder("/v1/internal/backups/"):
+		return nil
+	case isUnder("/v1/nodes/"):
+		return netoptions.CheckSettings(tx)
+	}
+	return cmp.Or(netoptions.CheckSettings(tx), netoptions.CheckNewReplicas(tx))
 }
 
 // preparedChange checks and returns a trial of route.Spec.Prepares, or nil if the route has none.

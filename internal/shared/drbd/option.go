@@ -28,6 +28,10 @@ type OptionInfo struct {
 	Secret bool
 	// since is the first drbd-utils version that supports the option.
 	since Version
+	// sinceKernel is the first such module version. The tools silently drop an option unknown to the module.
+	sinceKernel Version
+	// implied is the value that is in effect where the option is not supported, if there is one.
+	implied string
 	// formerMax is the largest value that drbd-utils accepts before version raisedIn. It is 0 if the limit
 	// never changed.
 	formerMax int64
@@ -45,11 +49,30 @@ func (t Tools) CheckOption(s Section, name, value string) (info OptionInfo, prob
 		return info, "this version does not support it"
 	case !t.Utils.AtLeast(info.since):
 		return info, fmt.Sprintf("it needs drbd-utils %s, the node has %s", info.since, t.Utils)
+	case t.Kernel.Known() && !t.Kernel.AtLeast(info.sinceKernel):
+		return info, fmt.Sprintf("it needs the DRBD module %s, the node has %s", info.sinceKernel, t.Kernel)
 	case info.exceedsLimit(value, t.Utils):
 		return info, fmt.Sprintf("a value above %d needs drbd-utils %s, the node has %s",
 			info.formerMax, info.raisedIn, t.Utils)
 	}
 	return info, ""
+}
+
+// IsImplied reports whether omitting the option where it is not supported has the same effect as value.
+func (i OptionInfo) IsImplied(value string) bool { return i.implied != "" && value == i.implied }
+
+// IsAutomaticVolumeOption reports whether the controller sets a disk option of volume definitions on its own. A volume
+// works without them, so a node that does not have one is not at fault.
+func IsAutomaticVolumeOption(name string) bool {
+	return name == "block-size" || name == "discard-granularity"
+}
+
+// CheckOutsideAddress says why these tools cannot be given an outside address, or returns "".
+func (t Tools) CheckOutsideAddress() (problem string) {
+	if t.Utils.AtLeast(SinceOutsideAddress) {
+		return ""
+	}
+	return fmt.Sprintf("it requires drbd-utils %s, but the node has %s", SinceOutsideAddress, t.Utils)
 }
 
 // IsReservedOption reports whether an option is controlled by other settings and cannot be set in any version.
@@ -76,8 +99,10 @@ func (i OptionInfo) exceedsLimit(value string, utils Version) bool {
 }
 
 var (
-	utils933 = Version{9, 33, 0}
-	utils934 = Version{9, 34, 0}
+	kernel926 = Version{9, 2, 6}
+	utils926  = Version{9, 26, 0}
+	utils933  = Version{9, 33, 0}
+	utils934  = Version{9, 34, 0}
 )
 
 // optionTable lists all options that may be written to a resource file, by section.
@@ -91,7 +116,7 @@ var optionTable = map[Section]map[string]OptionInfo{
 		unquotedOptions("auto-promote peer-ack-window peer-ack-delay twopc-timeout twopc-retry-timeout "+
 			"auto-promote-timeout "+
 			"max-io-depth quorum quorum-minimum-redundancy"),
-		withMinVersion(utils933, unquotedOptions("drbd8-api-compatibility")),
+		optionsWithInfo("drbd8-api-compatibility", OptionInfo{since: utils933, implied: "no"}),
 	),
 	SectionNet: merge(
 		quotedOptions("transport protocol cram-hmac-alg after-sb-0pri after-sb-1pri after-sb-2pri rr-conflict "+
@@ -102,9 +127,10 @@ var optionTable = map[Section]map[string]OptionInfo{
 			"socket-check-timeout "+
 			"max-buffers allow-remote-read"),
 		map[string]OptionInfo{"shared-secret": {Quoted: true, Secret: true}},
-		withMinVersion(Version{9, 26, 0},
-			unquotedOptions("load-balance-paths tls rdma-ctrl-rcvbuf-size rdma-ctrl-sndbuf-size")),
-		withMinVersion(Version{9, 26, 0}, quotedOptions("tls-keyring tls-privkey tls-certificate")),
+		withMinVersion(utils926, unquotedOptions("rdma-ctrl-rcvbuf-size rdma-ctrl-sndbuf-size")),
+		optionsWithInfo("load-balance-paths tls", OptionInfo{since: utils926, sinceKernel: kernel926, implied: "no"}),
+		optionsWithInfo("tls-keyring tls-privkey tls-certificate",
+			OptionInfo{Quoted: true, since: utils926, sinceKernel: kernel926}),
 	),
 	SectionDisk: merge(
 		quotedOptions("on-io-error resync-after read-balancing"),
@@ -112,12 +138,15 @@ var optionTable = map[Section]map[string]OptionInfo{
 			"discard-zeroes-if-aligned "+
 			"disable-write-same disk-timeout rs-discard-granularity"),
 		withMinVersion(Version{9, 24, 0}, unquotedOptions("block-size max-bio-size")),
-		withMinVersion(utils934, unquotedOptions("discard-granularity")),
+		optionsWithInfo("discard-granularity", OptionInfo{since: utils934, sinceKernel: Version{9, 3, 1}}),
 	),
 	SectionPeerDevice: merge(
 		unquotedOptions("bitmap resync-rate c-plan-ahead c-delay-target c-fill-target c-max-rate c-min-rate"),
-		withMinVersion(Version{9, 32, 0}, unquotedOptions("resync-without-replication")),
-		withMinVersion(utils934, unquotedOptions("peer-tiebreaker")),
+		// Where the tools cannot turn it off, the satellite does.
+		optionsWithInfo(ResyncWithoutReplication,
+			OptionInfo{since: Version{9, 32, 0}, sinceKernel: branch93, implied: "no"}),
+		optionsWithInfo("peer-tiebreaker",
+			OptionInfo{since: SinceTiebreaker.Utils, sinceKernel: SinceTiebreaker.Kernel, implied: "yes"}),
 	),
 }
 
@@ -150,7 +179,7 @@ func optionsWithInfo(names string, info OptionInfo) map[string]OptionInfo {
 
 // bufferSizeOptions returns buffer size options, whose limit was raised from 10 MiB to 128 MiB.
 func bufferSizeOptions(names string) map[string]OptionInfo {
-	return optionsWithInfo(names, OptionInfo{formerMax: 10 << 20, raisedIn: Version{9, 26, 0}})
+	return optionsWithInfo(names, OptionInfo{formerMax: 10 << 20, raisedIn: utils926})
 }
 
 func withMinVersion(v Version, in map[string]OptionInfo) map[string]OptionInfo {

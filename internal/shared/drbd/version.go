@@ -52,12 +52,16 @@ func (v Version) String() string {
 type Tools struct {
 	Kernel Version
 	Utils  Version
+	// HasProxy is set if DRBD Proxy is installed.
+	HasProxy bool
 }
 
 // Names under which a node reports the versions of the DRBD components.
 const (
 	ModuleName = "drbd"
 	UtilsName  = "drbd-utils"
+	// ProxyName has the value "installed", because only the running proxy knows its version.
+	ProxyName = "drbd-proxy"
 )
 
 // Versions returns the known versions by component name, in the form in which nodes report them.
@@ -68,12 +72,15 @@ func (t Tools) Versions() map[string]string {
 			out[name] = v.String()
 		}
 	}
+	if t.HasProxy {
+		out[ProxyName] = "installed"
+	}
 	return out
 }
 
 // ToolsOf parses the versions that a node has reported. Missing versions are unknown.
 func ToolsOf(versions map[string]string) Tools {
-	var t Tools
+	t := Tools{HasProxy: versions[ProxyName] != ""}
 	t.Kernel, _ = ParseVersion(versions[ModuleName])
 	t.Utils, _ = ParseVersion(versions[UtilsName])
 	return t

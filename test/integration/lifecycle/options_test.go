@@ -2,6 +2,8 @@ package lifecycle_test
 
 import (
 	"context"
+	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/tools"
@@ -83,8 +86,8 @@ func readResourceFile(t *testing.T, c *clustertest.Cluster, node string) string 
 	return body
 }
 
-// TestEveryOptionOnEveryObject sets each DRBD option on each object that accepts it. The option must either
-// appear in the DRBD resource file or cause a warning, and unsetting it must restore the file.
+// TestEveryOptionOnEveryObject sets each DRBD option on each object that accepts it. The option must be
+// refused, appear in the DRBD resource file or raise an alert, and unsetting it must restore the file.
 func TestEveryOptionOnEveryObject(t *testing.T) {
 	utils := installedUtils()
 	for _, class := range prop.Classes() {
@@ -122,17 +125,26 @@ func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	time.Sleep(time.Minute) // simulated time
 	before, defaults := readResourceFile(t, c, "n1"), c.World().Props()
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		status, answer := c.Call(endpoint[0], endpoint[1]+"?dry_run=true",
+			v1.VolumeModify{OverrideProps: map[string]string{key: values[key]}})
+		isRefused := strings.Contains(string(answer), "cannot apply "+key) ||
+			strings.Contains(string(answer), "cannot switch the existing connection")
+		if status >= http.StatusBadRequest && isRefused {
+			delete(values, key)
+		}
+	}
 	c.Must(endpoint[0], endpoint[1], v1.VolumeModify{OverrideProps: values})
 	time.Sleep(time.Minute) // simulated time
 	text := readResourceFile(t, c, "n1")
 	st, _ := c.World().ResourceStatus.Get("data", "n1")
+	alerts := c.AlertsOfKind(v1.AlertConfig)
 	for key, value := range values {
 		name := key[strings.LastIndexByte(key, '/')+1:]
 		written := strings.Contains(text, " "+name+" "+value+";") || strings.Contains(text, " "+name+" \""+value+"\";")
-		warned := slices.ContainsFunc(st.DRBD.Warnings, func(w string) bool {
-			return strings.Contains(w, " "+name+" ")
-		})
-		if written == warned {
+		warned := slices.ContainsFunc(alerts, func(a v1.Alert) bool { return strings.Contains(a.Cause, " "+name+" ") })
+		// The satellite turns this one off without the file.
+		if written == warned && (name != drbd.ResyncWithoutReplication || value != "no") {
 			t.Errorf("%s = %s: in the file %v, warned %v", key, value, written, warned)
 		}
 	}

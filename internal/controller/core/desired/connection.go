@@ -14,10 +14,13 @@ import (
 // Property keys that configure the network between replicas.
 const (
 	keyNic         = "PrefNic"
-	keyOutside     = "Linstor/Drbd/OutsideAddress"
 	keySite        = "Site"
-	keyProxy       = "DrbdProxy/AutoEnable"
 	pathsNamespace = "Paths/"
+
+	// KeyOutsideAddress names the interface at which peers reach a node.
+	KeyOutsideAddress = "Linstor/Drbd/OutsideAddress"
+	// KeyProxy sends the traffic between sites through DRBD Proxy.
+	KeyProxy = "DrbdProxy/AutoEnable"
 
 	defaultInterface = "default"
 )
@@ -33,7 +36,7 @@ func (m *replica) address() (inside, outside string) {
 		nic = m.node.Interfaces[0]
 	}
 	inside = nic.Address
-	if out, ok := m.nic(keyOutside); ok && out.Address != inside {
+	if out, ok := m.nic(KeyOutsideAddress); ok && out.Address != inside {
 		outside = out.Address
 	}
 	return inside, outside
@@ -113,7 +116,7 @@ func (s *scope) needsSiteProxy(a, b *replica) bool {
 	if siteA == "" || siteB == "" || siteA == siteB {
 		return false
 	}
-	return prop.Bool(keyProxy, false, a.props.NodeOptions()...) && prop.Bool(keyProxy, false, b.props.NodeOptions()...)
+	return prop.Bool(KeyProxy, false, a.props.NodeOptions()...) && prop.Bool(KeyProxy, false, b.props.NodeOptions()...)
 }
 
 // paths returns the network paths that the Paths/NAME/NODE properties describe. It omits a path that is

@@ -31,6 +31,7 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 		f.addStandAlone(d)
 	}
 	f.checkMounts(d, h)
+	f.checkSettings(d, h)
 	isWaiting := func(m member) bool {
 		return m.awaitsPeer() || (m.isReporting() && m.status.DRBD.AwaitsPeer && slices.Contains(h.Suspended, m.Node))
 	}

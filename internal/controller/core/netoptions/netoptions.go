@@ -1,7 +1,7 @@
 // Package netoptions rejects mutually exclusive DRBD connection options, regardless of the level from which
 // they are inherited. Otherwise the kernel would reject them on every node after the change was stored. A
 // conflict that existed before a change does not block that change. It also rejects changes of options that are unsafe
-// under load.
+// under load, and settings that a node cannot apply.
 package netoptions
 
 import (

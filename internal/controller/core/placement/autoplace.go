@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/mixing"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -113,6 +115,7 @@ func autoplace(
 	q.ExplicitNode = explicitNode
 	if !explicitNode {
 		q.Veto = nodesWithLeftovers(tx.World, d.Name)
+		maps.Copy(q.Veto, netoptions.NodesWithoutTLS(tx.World, d, stack))
 	}
 	q.Resource = d.Name
 	q.WhyNoRoom = roomCheck(tx.World, d, stack, cmp.Or(q.Additional, q.PlaceCount))

@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/mixing"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -36,6 +37,7 @@ func NewRelocation(w *model.World, d *model.Definition, stack []v1.LayerType) (*
 	}
 	q.Veto = nodesWithLeftovers(w, d.Name)
 	maps.Copy(q.Veto, nodesUnableToAddDisk(w, d.Name))
+	maps.Copy(q.Veto, netoptions.NodesWithoutTLS(w, d, stack))
 	return &Relocation{Query: q, deployed: Replicas(w, d.Name)}, nil
 }
 

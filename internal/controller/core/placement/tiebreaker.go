@@ -1,7 +1,10 @@
 package placement
 
 import (
+	"maps"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -22,12 +25,15 @@ func PlaceTiebreaker(
 	relaxed := filter
 	relaxed.ReplicasOnSame, relaxed.ReplicasOnDifferent, relaxed.XReplicasOnDifferentMap = nil, nil, nil
 	nodes, pools, deployed := Nodes(w), disklessPools(w), Replicas(w, d.Name)
+	excluded := map[string]string{}
+	maps.Copy(excluded, veto)
+	maps.Copy(excluded, netoptions.NodesWithoutTLS(w, d, stack))
 	for _, f := range []v1.AutoSelectFilter{filter, relaxed, {}} {
 		q, err := Query(w, &f, stack)
 		if err != nil {
 			continue
 		}
-		q.Resource, q.Diskless, q.Veto = d.Name, true, veto
+		q.Resource, q.Diskless, q.Veto = d.Name, true, excluded
 		q.PlaceCount, q.Additional = 0, 1
 		res, err := placer.Place(nodes, pools, deployed, q)
 		if err == nil && len(res.Chosen) == 1 {

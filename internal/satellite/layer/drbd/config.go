@@ -3,6 +3,7 @@ package drbd
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -27,6 +28,8 @@ type File struct {
 	Text []byte
 	// Warnings list the options that were omitted, with the reasons.
 	Warnings []string
+	// Unapplied are those Warnings that concern a user's settings.
+	Unapplied []string
 }
 
 // RenderConfig renders the resource file for the local node of r.
@@ -57,7 +60,7 @@ func RenderConfig(r *Resource, t drbd.Tools, h Header) (File, error) {
 	if w.err != nil {
 		return File{}, w.err
 	}
-	return File{Text: w.out.Bytes(), Warnings: w.warnings}, nil
+	return File{Text: w.out.Bytes(), Warnings: w.warnings, Unapplied: w.unapplied}, nil
 }
 
 // netOptions returns the net options with the authentication options first. Values set by the user override
@@ -80,12 +83,13 @@ func netOptions(r *Resource) []Option {
 
 // writer builds a resource file. It records only the first error.
 type writer struct {
-	r        *Resource
-	tools    drbd.Tools
-	out      bytes.Buffer
-	depth    int
-	warnings []string
-	err      error
+	r         *Resource
+	tools     drbd.Tools
+	out       bytes.Buffer
+	depth     int
+	warnings  []string
+	unapplied []string
+	err       error
 }
 
 func (w *writer) line(format string, args ...any) {
@@ -138,7 +142,7 @@ func (w *writer) quoted(subject, s string) string {
 
 // block writes a section, unless it has no options.
 func (w *writer) block(s drbd.Section, opts []Option) {
-	lines := w.options(s, opts)
+	lines := w.options(s, opts, false)
 	if len(lines) == 0 {
 		return
 	}
@@ -153,7 +157,7 @@ func (w *writer) block(s drbd.Section, opts []Option) {
 	w.close()
 }
 
-func (w *writer) options(s drbd.Section, opts []Option) []string {
+func (w *writer) options(s drbd.Section, opts []Option, isOfVolume bool) []string {
 	var lines []string
 	seen := map[string]bool{}
 	for _, o := range opts {
@@ -165,18 +169,31 @@ func (w *writer) options(s drbd.Section, opts []Option) []string {
 			continue
 		}
 		info, reason := w.tools.CheckOption(s, o.Name, o.Value)
-		if reason != "" {
+		switch {
+		case reason == "":
+			seen[o.Name] = true
+			lines = append(lines, w.option(o, info))
+		case info.IsImplied(o.Value):
+		case isOfVolume && drbd.IsAutomaticVolumeOption(o.Name):
+			w.warnings = append(w.warnings, omissionMessage(s, o, reason))
+		default:
 			w.skip(s, o, reason)
-			continue
 		}
-		seen[o.Name] = true
-		lines = append(lines, w.option(o, info))
 	}
 	return lines
 }
 
-func (w *writer) skip(s drbd.Section, o Option, reason string) {
-	w.warnings = append(w.warnings, fmt.Sprintf("DRBD %s option %s is omitted: %s.", s, oneLine(o.Name), reason))
+func (w *writer) skip(s drbd.Section, o Option, reason string) { w.omit(omissionMessage(s, o, reason)) }
+
+// omit records that a user's setting is not in the file.
+func (w *writer) omit(message string) {
+	if !slices.Contains(w.unapplied, message) {
+		w.warnings, w.unapplied = append(w.warnings, message), append(w.unapplied, message)
+	}
+}
+
+func omissionMessage(s drbd.Section, o Option, reason string) string {
+	return fmt.Sprintf("DRBD %s option %s is omitted: %s.", s, oneLine(o.Name), reason)
 }
 
 func (w *writer) option(o Option, info drbd.OptionInfo) string {

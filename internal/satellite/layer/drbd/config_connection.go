@@ -40,7 +40,7 @@ func (w *writer) connection(me, peer Node) {
 // peerVolumes writes the per-volume options of a connection.
 func (w *writer) peerVolumes(c Connection) {
 	for _, v := range w.r.volumes() {
-		lines := w.options(drbd.SectionPeerDevice, c.VolumeOptions[v.Number])
+		lines := w.options(drbd.SectionPeerDevice, c.VolumeOptions[v.Number], true)
 		if len(lines) == 0 {
 			continue
 		}
@@ -64,14 +64,12 @@ func (w *writer) host(n Node, e Endpoint, proxy bool) {
 		w.close()
 		return
 	case !e.Outside.IsValid(): // written below
-	case w.tools.Utils.AtLeast(drbd.SinceOutsideAddress):
+	case w.tools.CheckOutsideAddress() == "":
 		w.line("host %s address %s via outside-address %s;",
 			host, formatAddress(e.Addr, e.Port), formatAddress(e.Outside, e.Port))
 		return
 	default:
-		w.warnings = append(w.warnings,
-			fmt.Sprintf("The outside address of node %s is omitted: it requires drbd-utils %s, but the node has %s.",
-				n.Name, drbd.SinceOutsideAddress, w.tools.Utils))
+		w.omit(fmt.Sprintf("The outside address of node %s is omitted: %s.", n.Name, w.tools.CheckOutsideAddress()))
 	}
 	w.line("host %s address %s;", host, formatAddress(e.Addr, e.Port))
 }

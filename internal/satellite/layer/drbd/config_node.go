@@ -67,7 +67,7 @@ func (w *writer) diskOptions(n Node, v Volume, local bool) {
 	if !local && !w.tools.Utils.AtLeast(drbd.SincePeersResyncAfter) {
 		opts = slices.DeleteFunc(slices.Clone(opts), func(o Option) bool { return o.Name == resyncAfter })
 	}
-	lines := w.options(drbd.SectionDisk, opts)
+	lines := w.options(drbd.SectionDisk, opts, true)
 	diskful := !n.Diskless && (!local || !v.OmitLocalDisk)
 	if v.SizeKiB > 0 && diskful {
 		lines = append(lines, fmt.Sprintf("size %dk;", v.SizeKiB))

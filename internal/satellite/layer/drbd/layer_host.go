@@ -128,8 +128,26 @@ func (n *hostInfo) detectTools(ctx context.Context, h hostio.Host) error {
 			return err
 		}
 	}
+	if tools.HasProxy, err = hasProxy(ctx, h); err != nil {
+		return err
+	}
 	n.tools = tools
 	return nil
+}
+
+// hasProxy looks for the program through which drbdadm configures DRBD Proxy. It does not run it, because a proxy that
+// is only stopped must not change the paths of connections.
+func hasProxy(ctx context.Context, h hostio.Host) (bool, error) {
+	for _, dir := range []string{"/usr/sbin", "/usr/bin", "/sbin", "/usr/local/sbin", "/usr/local/bin"} {
+		found, err := h.Glob(ctx, dir+"/drbd-proxy-ctl")
+		if err != nil {
+			return false, fmt.Errorf("cannot look for DRBD Proxy: %w", err)
+		}
+		if len(found) > 0 {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 func readVersions(ctx context.Context, h hostio.Host) (drbd.Tools, error) {

@@ -116,6 +116,7 @@ func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) Obs
 		File:           probed.file,
 		LastApplied:    probed.lastApplied,
 		RunningSecret:  probed.runningConfig.Secret,
+		RunningTLS:     probed.runningTLS,
 		Stalls:         probed.stalls,
 		ZeroingRecords: probed.zeroingRecords,
 		Lower:          map[int]BackingDevice{},

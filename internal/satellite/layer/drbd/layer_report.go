@@ -146,6 +146,9 @@ func (v reportBuilder) layerReport(vol Volume, d Device, running bool) link.Laye
 func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 	rep := &link.DRBDReport{
 		Warnings:      plan.Warnings,
+		Unapplied:     plan.Unapplied,
+		ClearText:     plan.ClearText,
+		TLSBlocker:    plan.TLSBlocker,
 		ConfigApplied: plan.ConfigApplied,
 		Adjusting:     plan.Adjusts,
 		Stalled:       plan.Stalled,

@@ -75,6 +75,8 @@ type probeResult struct {
 	// runningConfig is the configuration in the kernel. It is only read if Holdfast has no file for the
 	// resource. Its secret must never be displayed.
 	runningConfig RunningConfig
+	// runningTLS is that of ObservedState.
+	runningTLS map[int]bool
 	// failedDisks contains the volumes with a disk failure that has not been handled yet.
 	failedDisks map[int]bool
 	// awaitsDiskEvent is set while it is unknown why a disk was detached.
@@ -114,6 +116,13 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 			return nil, err
 		}
 	}
+	if running && !in.Down && scanned.tools.ShowsTLS() && mentionsTLS(in.Resource.DRBD) {
+		config, err := readRunningConfig(ctx, h, in.Resource.Name)
+		if err != nil {
+			return nil, err
+		}
+		p.runningTLS = config.TLS
+	}
 	me, member := memberOf(in.Resource, scanned.uname)
 	disksUnused := in.Down || !member || ignoresDisks(in.Resource.DRBD, me)
 	// This comes first, so that an event that arrives in between is not missed.
@@ -139,6 +148,13 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 		}
 	}
 	return p, nil
+}
+
+// mentionsTLS reports whether any connection may ask for TLS.
+func mentionsTLS(d *link.DRBD) bool {
+	isOn := func(o link.DRBDOption) bool { return o.Name == drbd.OptionTLS && o.Value == "yes" }
+	hasIt := func(c link.DRBDConnection) bool { return slices.ContainsFunc(c.Net, isOn) }
+	return d != nil && (slices.ContainsFunc(d.Net, isOn) || slices.ContainsFunc(d.Connections, hasIt))
 }
 
 // readZeroingRecords reads the zeroing records of the volumes that are being resized or taken down.

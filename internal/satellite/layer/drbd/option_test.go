@@ -79,7 +79,8 @@ func TestOptionsReal(t *testing.T) {
 		if _, problem := admDryRun(t, dir, file, r); problem != "" {
 			t.Errorf("%s: %s", f.key, problem)
 		}
-		if !strings.Contains(string(file.Text), f.name) && len(file.Warnings) != 1 {
+		isImplied := f.name == "peer-tiebreaker" // its sample value is what older versions do anyway
+		if !strings.Contains(string(file.Text), f.name) && len(file.Warnings) != 1 && !isImplied {
 			t.Errorf("%s was omitted without a warning", f.key)
 		}
 	}

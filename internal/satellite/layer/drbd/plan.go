@@ -137,6 +137,8 @@ type ObservedState struct {
 	Others map[string]State
 	// RunningSecret is the kernel's shared secret according to drbdsetup show, or empty if it is unknown.
 	RunningSecret string
+	// RunningTLS is RunningConfig.TLS. It is nil if it is unknown, or if no connection asks for TLS.
+	RunningTLS map[int]bool
 	// Stalls lists the DRBD operations that will not complete without intervention.
 	Stalls []Stall
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
@@ -178,6 +180,9 @@ type Outcome struct {
 	Waiting []string
 	// Warnings are problems to report to the user.
 	Warnings []string
+	// Unapplied, ClearText and TLSBlocker are those of link.DRBDReport.
+	Unapplied, ClearText []string
+	TLSBlocker           string
 	// RescanAfter is that of layer.Output.
 	RescanAfter time.Duration
 	// AwaitsPeer is that of link.DRBDReport.
@@ -232,8 +237,9 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.signalLostQuorum, p.prepareDisks, p.renderConfig, p.detach, p.reconnect,
-		p.reconnectSuspended, p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers} {
+	for _, stage := range []func() error{p.signalLostQuorum, p.checkTLS, p.prepareDisks, p.renderConfig, p.detach,
+		p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow,
+		p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -257,6 +263,8 @@ type planner struct {
 	// omittedDisks lists the volumes whose disks the resource file must not list, for example because their
 	// metadata is not known to be complete.
 	omittedDisks []int
+	// tlsModes holds the decisions of checkTLS by node ID.
+	tlsModes map[int]tlsMode
 	// forceAdjust applies the configuration even if DRBD already runs it.
 	forceAdjust bool
 	// stop ends the plan early. The remaining stages have to wait for a later round.
@@ -282,11 +290,12 @@ func (p *planner) renderConfig() error {
 	r := p.w.Resource
 	p.dropInvalidResyncAfter(&r)
 	p.keepPeersIsolated(&r)
+	p.bypassMissingProxy(&r)
+	records := p.applyTLSModes(&r)
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
 		r.Volumes[i].OmitLocalDisk = v.OmitLocalDisk || slices.Contains(p.omittedDisks, v.Number)
 	}
-	var records []byte
 	if p.awaitsPeer() {
 		p.requireQuorum(&r)
 		records = append(records, awaitingRecord...)
@@ -302,7 +311,21 @@ func (p *planner) renderConfig() error {
 		p.configText = append(p.configText, withdrawalRecord(n)...)
 	}
 	p.out.Warnings = append(append(p.out.Warnings, p.w.HandlerWarnings...), file.Warnings...)
+	p.out.Unapplied = slices.Concat(p.out.Unapplied, p.w.HandlerWarnings, file.Unapplied)
 	return err
+}
+
+// bypassMissingProxy connects directly where a connection would lead to a proxy that does not exist.
+func (p *planner) bypassMissingProxy(r *Resource) {
+	if p.w.Tools.HasProxy || !slices.ContainsFunc(r.Connections, func(c Connection) bool { return c.Proxy }) {
+		return
+	}
+	r.Connections, r.Proxy = slices.Clone(r.Connections), nil
+	for i := range r.Connections {
+		r.Connections[i].Proxy = false
+	}
+	const message = "DRBD Proxy is not used: it is not installed."
+	p.out.Warnings, p.out.Unapplied = append(p.out.Warnings, message), append(p.out.Unapplied, message)
 }
 
 // device returns the kernel's state of a volume.

@@ -78,9 +78,14 @@ func withIsolatedConnection(all []Connection, me, peer Node, c Connection) []Con
 		Port: drbd.PlaceholderPort,
 	}
 	c.Proxy, c.Paths = false, []Path{{Name: drbd.PlaceholderPath, A: local, B: remote}}
+	return withConnection(all, c)
+}
+
+// withConnection replaces the settings of the pair of nodes that c connects.
+func withConnection(all []Connection, c Connection) []Connection {
 	others := slices.DeleteFunc(slices.Clone(all), func(o Connection) bool {
-		forward := o.A == me.Name && o.B == peer.Name
-		reverse := o.B == me.Name && o.A == peer.Name
+		forward := o.A == c.A && o.B == c.B
+		reverse := o.B == c.A && o.A == c.B
 		return forward || reverse
 	})
 	return append(others, c)

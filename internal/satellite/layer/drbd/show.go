@@ -12,6 +12,8 @@ type RunningConfig struct {
 	// Secret may only be used for comparison: the caller must not store or display it. It is empty for a
 	// resource without peers.
 	Secret string
+	// TLS reports for the node ID of each peer whether its connection has the option tls.
+	TLS map[int]bool
 }
 
 // ParseShow parses the output of drbdsetup show --json and returns the resources by name.
@@ -22,8 +24,10 @@ func ParseShow(data []byte) (map[string]RunningConfig, error) {
 			NodeID *int `json:"node-id"`
 		} `json:"_this_host"`
 		Connections []struct {
-			Net struct {
+			PeerID int `json:"_peer_node_id"`
+			Net    struct {
 				Secret string `json:"shared-secret"`
+				TLS    bool   `json:"tls"`
 			} `json:"net"`
 		} `json:"connections"`
 	}
@@ -33,11 +37,12 @@ func ParseShow(data []byte) (map[string]RunningConfig, error) {
 	}
 	out := map[string]RunningConfig{}
 	for i := range in {
-		s := RunningConfig{NodeID: -1}
+		s := RunningConfig{NodeID: -1, TLS: map[int]bool{}}
 		if in[i].Host.NodeID != nil {
 			s.NodeID = *in[i].Host.NodeID
 		}
 		for _, c := range in[i].Connections {
+			s.TLS[c.PeerID] = c.Net.TLS
 			if c.Net.Secret != "" {
 				s.Secret = c.Net.Secret
 			}

@@ -1,0 +1,129 @@
+package netoptions
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const keyTLS = namespace + drbd.OptionTLS
+
+func effectiveNet(s *link.DRBD, c link.DRBDConnection) drbd.NetOptions {
+	out := drbd.NetOptions{}
+	for _, o := range slices.Concat(s.Net, c.Net) {
+		out[o.Name] = o.Value
+	}
+	return out
+}
+
+// checkTLSChange rejects switching TLS on or off for a connection that exists, which the kernel cannot do. before and
+// after are the results of desired.Settings for r.
+func checkTLSChange(tx *model.Tx, r *model.Resource, before, after *link.DRBD) error {
+	for i, c := range after.Connections {
+		name := after.Nodes[i+1].Name
+		at := slices.IndexFunc(before.Nodes[1:], func(n link.DRBDNode) bool { return n.Name == name })
+		peer, _ := tx.Resources.Get(r.Definition, name)
+		if at < 0 || r.Inactive || peer.Inactive {
+			continue
+		}
+		had, wants := effectiveNet(before, before.Connections[at]).WantsTLS(), effectiveNet(after, c).WantsTLS()
+		if had == wants || (had && !mayBeEncrypted(tx.World, r, peer)) {
+			continue
+		}
+		return apierror.New(v1.FailInvalidProp, "Property '%s' of resource '%s' cannot be changed now.",
+			keyTLS, r.Definition).
+			Because("DRBD cannot switch the existing connection between '%s' and '%s'", r.Node, name).
+			Fix("Run 'resource deactivate' for all replicas but one, change the property, and activate them again. "+
+				"To change only other resources, first set this one's current value with "+
+				"'resource-definition set-property %s %s %s'.", r.Definition, keyTLS,
+				map[bool]string{true: "yes", false: "no"}[had]).
+			Ref("RscDfn", r.Definition)
+	}
+	return nil
+}
+
+// mayBeEncrypted is false for a connection that asks for TLS but runs without it, or not at all. Giving up TLS must be
+// possible then, because it is the way out.
+func mayBeEncrypted(w *model.World, a, b *model.Resource) bool {
+	if whyNoTLS(w, a.Node) != "" && whyNoTLS(w, b.Node) != "" {
+		return false
+	}
+	for _, ends := range [][2]*model.Resource{{a, b}, {b, a}} {
+		st, ok := w.ResourceStatus.Get(a.Definition, ends[0].Node)
+		if !ok || st.DRBD == nil || !w.Online(ends[0].Node) {
+			continue
+		}
+		isConnected := slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+			return l.Peer == ends[1].Node && l.State == drbd.Connected
+		})
+		if !isConnected || slices.Contains(st.DRBD.ClearText, ends[1].Node) {
+			return false
+		}
+	}
+	return true
+}
+
+// whyNoTLS returns "" unless the node is known to lack TLS.
+func whyNoTLS(w *model.World, node string) string {
+	if t, isKnown := toolsOf(w, node); isKnown {
+		return t.CheckTLS()
+	}
+	return ""
+}
+
+// requiresTLS reports whether a resource asks for TLS between two nodes, or by default if their names are empty.
+func requiresTLS(w *model.World, d *model.Definition, a, b string) bool {
+	value, _ := prop.Get(keyTLS, propLevels(w, d.Group, d.Name, a, b)...)
+	return prop.IsTrue(value)
+}
+
+// whyPeersLackTLS says why a new replica on a node could connect to none of the other disks, or returns "".
+func whyPeersLackTLS(w *model.World, d *model.Definition, node string) (problem string) {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Node == node || !usesDRBD(r) || !replica.HasActiveDisk(r) {
+			continue
+		}
+		reason := whyNoTLS(w, r.Node)
+		if reason == "" || !requiresTLS(w, d, node, r.Node) {
+			return ""
+		}
+		problem = "the resource requires TLS, which no node with its data supports; on '" + r.Node + "', " + reason
+	}
+	return problem
+}
+
+// NodesWithoutTLS returns the nodes on which a new replica could not connect because the resource requires TLS, with
+// the reasons.
+func NodesWithoutTLS(w *model.World, d *model.Definition, stack []v1.LayerType) map[string]string {
+	byDefault := requiresTLS(w, d, "", "")
+	if !model.HasLayer(stack, v1.LayerTypeDrbd) || (!byDefault && w.NodeConns.Len() == 0) {
+		return nil
+	}
+	out := map[string]string{}
+	for n := range w.Nodes.All {
+		if _, hasReplica := w.Resources.Get(d.Name, n.Name); hasReplica {
+			continue // its connections exist
+		}
+		isRequired := byDefault
+		for r := range w.Resources.Under(d.Name) {
+			if c, ok := w.NodeConns.Get(n.Name, r.Node); ok && c.Props[keyTLS] != "" {
+				isRequired = isRequired || requiresTLS(w, d, n.Name, r.Node)
+			}
+		}
+		if !isRequired {
+			continue
+		}
+		if problem := whyNoTLS(w, n.Name); problem != "" {
+			out[n.Name] = "the resource requires TLS (" + keyTLS + "): " + problem
+		} else if problem := whyPeersLackTLS(w, d, n.Name); problem != "" {
+			out[n.Name] = problem
+		}
+	}
+	return out
+}
