@@ -211,9 +211,10 @@ func TestImports(t *testing.T) {
 }
 
 // TestKubernetesPart restricts the Kubernetes components, a separate module in k8s/, to the public packages
-// and the constructor of HTTP servers. Their tests are exempt, because they run a complete cluster.
+// and the constructor of HTTP servers. The module loader also needs the table of DRBD's releases, so that it cannot
+// build one with an advisory. Their tests are exempt, because they run a complete cluster.
 func TestKubernetesPart(t *testing.T) {
-	allowed := []string{"k8s/...", "client", "api/v1", platform + "httplimit"}
+	allowed := []string{"k8s/...", "client", "api/v1", platform + "httplimit", "internal/shared/drbd"}
 	seen := false
 	for _, s := range sources(t) {
 		if s.test || !matches(s.dir, "k8s/...") {

@@ -19,8 +19,8 @@ var (
 	divergenceFixedIn93 = Version{9, 3, 3}
 	branch93            = Version{9, 3, 0}
 	minUtilsVersion     = Version{9, 0, 0}
-	divergenceAdvice    = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, " +
-		"and verify replicas regularly."
+	divergenceAdvice    = fmt.Sprintf("Update the module to %s, %s or newer; until then avoid diskless primaries, "+
+		"and verify replicas regularly.", divergenceFixedIn92, NewestModule)
 )
 
 // Advisories returns the known problems with the DRBD versions on a node.

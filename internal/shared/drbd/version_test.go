@@ -64,3 +64,12 @@ func TestSupportsMixedStorage(t *testing.T) {
 		}
 	}
 }
+
+func TestShippedReleasesHaveNoAdvisory(t *testing.T) {
+	for _, utils := range []string{drbd.OldestUtils, drbd.NewestUtils} {
+		tools := drbd.ToolsOf(map[string]string{drbd.ModuleName: drbd.NewestModule, drbd.UtilsName: utils})
+		if got := drbd.Advisories(tools); len(got) > 0 {
+			t.Errorf("%v: %v", tools, got)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
@@ -107,7 +108,7 @@ func TestWatchdogHasItsOwnPod(t *testing.T) {
 
 func TestLoaderByOperatingSystem(t *testing.T) {
 	for _, tt := range []struct{ osImage, how, want string }{
-		{"Debian GNU/Linux 12 (bookworm)", "compile", "drbd9-bookworm:"},
+		{"Debian GNU/Linux 12 (bookworm)", "compile", "drbd9-bookworm:v" + drbd.NewestModule},
 		{"Ubuntu 22.04.5 LTS", "compile", "drbd9-jammy:"},
 		{"Rocky Linux 8.10 (Green Obsidian)", "compile", "drbd9-almalinux8:"},
 		{"Red Hat Enterprise Linux CoreOS 412.86.202310170023-0 (Ootpa)", "compile", "drbd9-almalinux8:"},

@@ -7,13 +7,15 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
 // The Piraeus project publishes one module loader image per distribution, with the DRBD source and that
 // distribution's compiler.
 const (
 	loaderPrefix  = "quay.io/piraeusdatastore/drbd9-"
-	loaderVersion = "v9.2.16"
+	loaderVersion = "v" + drbd.NewestModule
 )
 
 // imageFor returns the image of a container. Holdfast's module loader only loads the host's modules and
