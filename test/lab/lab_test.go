@@ -46,7 +46,7 @@ func TestLab(t *testing.T) {
 	ran := 0
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {
-			if reason := s.MissingModules(config); reason != "" {
+			if reason := s.MissingInputs(config); reason != "" {
 				t.Skip("not run:", reason)
 			}
 			ran++

@@ -44,7 +44,7 @@ func catalog() ([]*scenario, error) {
 		inputs              []string
 	}{
 		{"k8s-test", "k8s-testbed", "k8s/testbed/test.sh", nil},
-		{"k8s-lab", "k8s-lab-images", "k8s/testbed/test.sh", labInputs()},
+		{"k8s-lab", "k8s-lab-images", "k8s/testbed/test.sh", labInputs(modulesVariable, utilsVariable)},
 		{"bench", "build", "test/bench/run.sh", nil},
 	} {
 		names, err := output(suite.script, "--list", suite.name)
@@ -64,32 +64,38 @@ func makeCommand(args ...string) []string {
 	return append([]string{"make", "--no-print-directory"}, args...)
 }
 
-func labScenarios() (all []*scenario) {
-	config := vm.Config{ModulesDir: os.Getenv("HOLDFAST_LAB_MODULES")}
-	inputs := labInputs()
+// labScenarios returns all scenarios with the newest drbd-utils, followed by the smoke set with Debian's.
+func labScenarios() []*scenario {
+	config := vm.Config{ModulesDir: os.Getenv(modulesVariable), DRBDUtilsDir: os.Getenv(utilsVariable)}
+	inputs, moduleInputs := labInputs(modulesVariable, utilsVariable), labInputs(modulesVariable)
+	oldModule, oldUtils := checkModule(config.ModulesDir), checkUtils(config.DRBDUtilsDir)
+	var all, smoke []*scenario
 	for _, s := range lab.All() {
-		all = append(all, &scenario{
-			name:    "lab/" + s.Name,
-			build:   makeCommand(append([]string{"lab-image", "build"}, s.Targets...)...),
-			command: makeCommand("lab-run", "RUN=^"+regexp.QuoteMeta(s.Name)+"$"),
-			inputs:  inputs,
-			blocker: s.MissingModules(config),
-		})
+		build := makeCommand(append([]string{"lab-image", "build"}, s.Targets...)...)
+		run := "RUN=^" + regexp.QuoteMeta(s.Name) + "$"
+		all = append(all, &scenario{name: "lab/" + s.Name, build: build, command: makeCommand("lab-run", run),
+			inputs: inputs, blocker: cmp.Or(s.MissingInputs(config), oldModule, oldUtils)})
+		if slices.Contains(lab.Smoke(), s.Name) {
+			smoke = append(smoke, &scenario{name: "lab-smoke/" + s.Name, build: build,
+				command: makeCommand("lab-run", run, utilsVariable+"="),
+				inputs:  moduleInputs, blocker: cmp.Or(s.MissingInputs(config), oldModule)})
+		}
 	}
-	return all
+	return append(all, smoke...)
 }
 
-// labInputs returns the digests of the user's kernel modules and drbd-utils, all of which every VM gets.
-func labInputs() (inputs []string) {
-	for variable, isUsed := range map[string]func(name string) bool{
-		"HOLDFAST_LAB_MODULES":    func(name string) bool { return strings.HasSuffix(name, ".ko") },
-		"HOLDFAST_LAB_DRBD_UTILS": func(name string) bool { return slices.Contains(vm.DRBDUtils(), name) },
-	} {
+// labInputs returns the digests of the files that every VM gets from the directories in the variables.
+func labInputs(variables ...string) (inputs []string) {
+	isUsed := map[string]func(name string) bool{
+		modulesVariable: func(name string) bool { return strings.HasSuffix(name, ".ko") },
+		utilsVariable:   func(name string) bool { return slices.Contains(vm.DRBDUtils(), name) },
+	}
+	for _, variable := range variables {
 		dir := os.Getenv(variable)
 		// The lab does not start with files that it cannot read, so no result is recorded for them.
 		files, _ := os.ReadDir(dir)
 		for _, file := range files {
-			if isUsed(file.Name()) {
+			if isUsed[variable](file.Name()) {
 				data, _ := os.ReadFile(filepath.Join(dir, file.Name()))
 				inputs = append(inputs, fmt.Sprintf("%s with SHA-256 %x", file.Name(), sha256.Sum256(data)))
 			}

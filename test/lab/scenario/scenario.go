@@ -21,6 +21,8 @@ type Scenario struct {
 	Nodes int
 	// Modules lists the out-of-tree kernel modules that the user must provide.
 	Modules []string
+	// NewUtils is true if the user must provide drbd-utils that are newer than Debian's.
+	NewUtils bool
 	// Binaries is true if the scenario needs the Holdfast binaries.
 	Binaries bool
 	// Targets lists the make targets that build what else the scenario needs.
@@ -94,6 +96,7 @@ func All() []Scenario {
 		{Name: "replicated/drain-and-rebalance", Nodes: 4, Modules: drbd, Binaries: true, Run: drainAndRebalance},
 		{Name: "replicated/disk-replaced", Modules: drbd, Binaries: true, Run: diskReplaced},
 		{Name: "replicated/rolling-restart", Modules: drbd, Binaries: true, Run: rollingRestart},
+		{Name: "replicated/tools-upgrade", Modules: drbd, NewUtils: true, Binaries: true, Run: toolsUpgrade},
 		{Name: "replicated/controller-disk-wiped", Modules: drbd, Binaries: true, Run: controllerDiskWiped},
 		{Name: "replicated/old-database", Nodes: 4, Modules: drbd, Binaries: true, Run: oldDatabase},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
@@ -199,8 +202,11 @@ func (s Scenario) NodeCount() int {
 	return s.Nodes
 }
 
-// MissingModules describes the kernel modules that the user has yet to provide, or returns "" if there are none.
-func (s Scenario) MissingModules(c vm.Config) string {
+// MissingInputs describes the modules or tools that the user has yet to provide, or returns "" if there are none.
+func (s Scenario) MissingInputs(c vm.Config) string {
+	if s.NewUtils && c.DRBDUtilsDir == "" {
+		return "needs HOLDFAST_LAB_DRBD_UTILS"
+	}
 	missing := slices.DeleteFunc(slices.Clone(s.Modules), c.HasModule)
 	if len(missing) == 0 {
 		return ""

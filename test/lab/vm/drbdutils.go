@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 )
 
 // DRBDUtils returns the programs that Config.DRBDUtilsDir must contain.
@@ -38,7 +39,10 @@ func (l *Lab) replaceDRBDUtils(ctx context.Context, n *Node) error {
 		}
 		// Without arguments, each program prints its usage.
 		_, err := n.Shell(ctx, "name="+name+`
-mv "/run/$name" "$(realpath "$(command -v "$name")")"
+path=$(realpath "$(command -v "$name")")
+mv "$path" "$path.debian"
+mv "/run/$name" "$path.supplied"
+ln "$path.supplied" "$path"
 out=$("$name" 2>&1) || true
 grep -qi usage <<<"$out" || { echo "$out" >&2; exit 1; }`)
 		if err != nil {
@@ -47,6 +51,21 @@ grep -qi usage <<<"$out" || { echo "$out" >&2; exit 1; }`)
 		}
 	}
 	return nil
+}
+
+// UseDebianDRBDUtils switches between Debian's programs and the user's. Like a package manager, it replaces one file
+// at a time, each atomically.
+func (n *Node) UseDebianDRBDUtils(ctx context.Context, useDebian bool) error {
+	suffix := "supplied"
+	if useDebian {
+		suffix = "debian"
+	}
+	_, err := n.Shell(ctx, `for name in `+strings.Join(DRBDUtils(), " ")+`; do
+	path=$(realpath "$(command -v "$name")")
+	cp -p "$path.`+suffix+`" "$path.next"
+	mv "$path.next" "$path"
+done`)
+	return err
 }
 
 // DRBDVersions describes the DRBD kernel module and the tools that a VM runs.

@@ -28,7 +28,7 @@ func (l *Lab) stateKeyFor(ctx context.Context, initrdKey string) (string, error)
 		return "", err
 	}
 	shape := strings.Join(newNode(l, 1).arguments(disks{data: make([]string, dataDisks)}), " ")
-	return keyOf("state v2", initrdKey, version, cpu, modules, utils, shape), nil
+	return keyOf("state v3", initrdKey, version, cpu, modules, utils, shape), nil
 }
 
 // hostCPU returns a hash of the host's CPU model and flags, which a saved KVM guest depends on.
