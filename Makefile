@@ -177,9 +177,11 @@ system-packages:
 	$(MAKE) --no-print-directory packages FORMATS=deb OUT=.cache/system/old VERSION=0.0.1
 	$(MAKE) --no-print-directory packages FORMATS=deb OUT=.cache/system/new
 
-images: ## build container images into dist/images, from Debian packages (ARCHES=amd64,arm64; TAG)
+images: ## build container images into dist/images, from Debian packages (ARCHES=amd64,arm64; TAG; APT_REPOSITORY and APT_KEY, or PACKAGES_DIR)
 	@for a in $(subst $(COMMA), ,$(ARCHES)); do $(MAKE) --no-print-directory build kubernetes ARCH=$$a BINDIR=.cache/bin/$$a || exit 1; done
-	$(IMAGE) build -bin ../../.cache/bin -cache ../../.cache/images -out $(abspath $(OUT))/images -arch $(ARCHES) -tag $(or $(TAG),dev)
+	$(IMAGE) build -bin ../../.cache/bin -cache ../../.cache/images -out $(abspath $(OUT))/images -arch $(ARCHES) -tag $(or $(TAG),dev) \
+	  -apt-repository '$(APT_REPOSITORY)' -apt-key '$(abspath $(APT_KEY))' -packages '$(abspath $(PACKAGES_DIR))' -extra-arch '$(EXTRA_ARCHES)' \
+	  -drbd-utils "$$(sed -n 's/^\tNewestUtils = "\(.*\)"$$/\1/p' $(CURDIR)/internal/shared/drbd/releases.go | grep . || echo 999)"
 
 push: ## push the images in dist/images to a registry (REGISTRY=registry.example/storage)
 	$(IMAGE) push -to '$(REGISTRY)' $(abspath $(wildcard $(OUT)/images/*.tar))

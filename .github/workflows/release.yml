@@ -20,6 +20,10 @@ jobs:
       packages: write
     env:
       REGISTRY: ghcr.io/${{ github.repository_owner }}
+      # The images of the other architectures keep Debian's drbd-utils.
+      EXTRA_ARCHES: ${{ vars.DRBD_UTILS_ARCHES || 'amd64' }}
+      APT_REPOSITORY: ${{ vars.DRBD_UTILS_REPOSITORY || 'https://packages.linbit.com/public/ proxmox-8 drbd-9' }}
+      APT_KEY_URL: ${{ vars.DRBD_UTILS_KEY_URL || 'https://packages.linbit.com/package-signing-pubkey.asc' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -30,8 +34,10 @@ jobs:
           cache: false
       - name: Install the tools that build the images of both architectures from Debian packages
         run: sudo apt-get update && sudo apt-get install -y mmdebstrap debian-archive-keyring arch-test qemu-user-static
+      - name: Download the signing key of the repository with current drbd-utils
+        run: curl -fsSL -o /tmp/drbd-utils.asc "$APT_KEY_URL"
       - name: Build packages, archives, images and charts
-        run: make release REGISTRY="$REGISTRY"
+        run: make release REGISTRY="$REGISTRY" APT_REPOSITORY="$APT_REPOSITORY" APT_KEY=/tmp/drbd-utils.asc EXTRA_ARCHES="$EXTRA_ARCHES"
       - uses: docker/login-action@v3
         with:
           registry: ghcr.io

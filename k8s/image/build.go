@@ -25,7 +25,10 @@ import (
 const searchPath = "/usr/sbin:/usr/bin:/sbin:/bin"
 
 // builder holds the settings of the build command.
-type builder struct{ binDir, outDir, tag, cacheDir, mirror string }
+type builder struct {
+	binDir, outDir, tag, cacheDir, mirror string
+	extra                                 extraSource
+}
 
 // file is an entry of a layer: a symbolic link, or a regular file.
 type file struct {
@@ -36,6 +39,9 @@ type file struct {
 
 // build writes an archive for each image named in only, or for all images if only is empty.
 func (b builder) build(ctx context.Context, architectures, only []string) error {
+	if err := b.extra.check(); err != nil {
+		return err
+	}
 	all, err := selectDefinitions(only)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -50,7 +51,14 @@ func bootstrapArguments(b baseImage, arch, mirror string) []string {
 // bootstrap builds a base unless it is in the cache.
 func (b builder) bootstrap(ctx context.Context, from baseImage, arch string) (rootFS, error) {
 	args := bootstrapArguments(from, arch, b.mirror)
-	key := sha256.Sum256([]byte(strings.Join(args, "\n")))
+	digest, hasExtra := "", b.extra.appliesTo(from, arch)
+	if hasExtra {
+		var err error
+		if args, digest, err = b.extra.extend(args, arch); err != nil {
+			return rootFS{}, err
+		}
+	}
+	key := sha256.Sum256([]byte(strings.Join(args, "\n") + digest))
 	file := filepath.Join(b.cacheDir, fmt.Sprintf("%s-%s-%x.tar.gz", from.name, arch, key[:6]))
 	if _, err := os.Stat(file); err != nil {
 		fmt.Fprintf(os.Stderr, "image: installing the Debian packages of base %s for %s\n", from.name, arch)
@@ -67,7 +75,30 @@ func (b builder) bootstrap(ctx context.Context, from baseImage, arch string) (ro
 	if err != nil {
 		return rootFS{}, fmt.Errorf("cannot read %s: %w", file, err)
 	}
+	if hasExtra {
+		status, err := readFromLayer(layer, "/var/lib/dpkg/status")
+		if err = cmp.Or(err, b.extra.checkUtils(status)); err != nil {
+			return rootFS{}, fmt.Errorf("base %s for %s: %w", from.name, arch, err)
+		}
+	}
 	return rootFS{layer: layer, executables: names}, nil
+}
+
+func readFromLayer(layer v1.Layer, name string) ([]byte, error) {
+	content, err := layer.Uncompressed()
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	for r := tar.NewReader(content); ; {
+		h, err := r.Next()
+		if err != nil {
+			return nil, fmt.Errorf("cannot find %s: %w", name, err)
+		}
+		if path.Join("/", h.Name) == name {
+			return io.ReadAll(r)
+		}
+	}
 }
 
 func runBootstrap(ctx context.Context, args []string, file string) error {

@@ -50,6 +50,13 @@ func run(ctx context.Context, args []string) error {
 		flags.StringVar(&b.cacheDir, "cache", ".cache/images",
 			"directory for the Debian layers; delete it to get updates")
 		flags.StringVar(&b.mirror, "mirror", "http://deb.debian.org", "Debian mirror")
+		flags.StringVar(&b.extra.repository, "apt-repository", "",
+			"additional repository with drbd-utils, as 'URL SUITE COMPONENT...'")
+		flags.StringVar(&b.extra.key, "apt-key", "", "file with the signing key of -apt-repository (.asc or .gpg)")
+		flags.StringVar(&b.extra.dir, "packages", "", "directory of additional packages, named *_ARCH.deb")
+		flags.StringVar(&b.extra.architectures, "extra-arch", "",
+			"architectures that -apt-repository and -packages apply to; by default all")
+		flags.StringVar(&b.extra.minUtils, "drbd-utils", "0", "oldest drbd-utils that they must supply")
 		architectures := flags.String("arch", runtime.GOARCH, "comma-separated list of architectures")
 		only := parse()
 		return b.build(ctx, strings.Split(*architectures, ","), only)
