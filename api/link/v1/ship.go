@@ -139,8 +139,24 @@ type ShipVolume struct {
 	BaseUUID     string `json:"base_uuid,omitempty"`
 	// Digest is the expected digest of a downloaded volume, or empty if it is unknown.
 	Digest string `json:"digest,omitempty"`
+	// Sum is the expected block sum of a downloaded volume, or empty if it is unknown.
+	Sum string `json:"sum,omitempty"`
+	// BaseSum is the block sum of the base of an upload. With it, the upload reports a sum but no digest, which
+	// would need a read of the entire snapshot.
+	BaseSum string `json:"base_sum,omitempty"`
+	// BaseUsed is ShipVolumeReport.Used of the base.
+	BaseUsed []byte `json:"base_used,omitempty"`
+	// Original is the snapshot from which a downloaded backup was made. It is read to obtain Digest.
+	Original *ShipOriginal `json:"original,omitempty"`
 	// Objects lists the objects to write, or the objects to read in order.
 	Objects []ShipObject `json:"objects"`
+}
+
+// ShipOriginal identifies the device of a snapshot on the node.
+type ShipOriginal struct {
+	Snapshot string `json:"snapshot"`
+	UUID     string `json:"uuid"`
+	Pool     string `json:"pool"`
 }
 
 // ShipObject is an object on a remote.
@@ -211,9 +227,14 @@ type ShipVolumeReport struct {
 	FileSystem string     `json:"file_system,omitempty"`
 	Bytes      int64      `json:"bytes,omitempty"`
 	Parts      []ShipPart `json:"parts,omitempty"`
-	// DataKey and Digest are the results of ShipJob.Encrypt and ShipJob.Digest.
+	// DataKey is the result of ShipJob.Encrypt.
 	DataKey string `json:"data_key,omitempty"`
-	Digest  string `json:"digest,omitempty"`
+	// Digest and Sum are what ShipJob.Digest has recorded or compared. Digest always stems from a read of the entire
+	// snapshot.
+	Digest string `json:"digest,omitempty"`
+	Sum    string `json:"sum,omitempty"`
+	// Used is a map of the ranges that hold data. Only uploads from ZFS report it.
+	Used []byte `json:"used,omitempty"`
 }
 
 // Keys in the ObjRefs of ShipReport.Problem that indicate a damaged backup.

@@ -68,6 +68,11 @@ func (d *disk) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
+// DisableReadahead implements hostio.ReadaheadDisabler.
+func (d *disk) DisableReadahead() {
+	_ = unix.Fadvise(int(d.f.Fd()), 0, 0, unix.FADV_RANDOM) // advisory only
+}
+
 // WriteAt implements io.WriterAt.
 func (d *disk) WriteAt(b []byte, off int64) (int, error) { return d.f.WriteAt(b, off) }
 

@@ -248,8 +248,8 @@ func (t *transfer) run(ctx context.Context) error {
 		var rep link.ShipVolumeReport
 		switch t.job.Kind {
 		case link.ShipUpload:
-			if rep, err = t.upload(ctx, v); err == nil && t.job.Digest {
-				rep.Digest, err = t.snapshotDigest(ctx, v)
+			if rep, err = t.upload(ctx, v); err == nil && t.job.Digest && rep.Sum == "" {
+				err = t.addDigest(ctx, v, &rep)
 			}
 		case link.ShipDownload:
 			rep, err = t.download(ctx, v)

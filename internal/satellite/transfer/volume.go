@@ -77,6 +77,8 @@ func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 		return rep, err
 	}
 	defer func() { err = errors.Join(err, done()) }()
+	addDerivedSum, release := t.observeChanges(ctx, v, &src, rep.SizeKiB)
+	defer func() { err = errors.Join(err, release()) }()
 	s := shipping.Sender{
 		Store:       t.store,
 		MaxParts:    t.job.Remote.Capabilities.MaxParts,
@@ -90,6 +92,7 @@ func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 	if err != nil {
 		return rep, err
 	}
+	addDerivedSum(&rep)
 	rep.Bytes, rep.DataKey = sent.Bytes, sent.DataKey
 	for _, p := range sent.Parts {
 		rep.Parts = append(rep.Parts,
@@ -139,6 +142,12 @@ func (t *transfer) openBlocks(
 			return src, nil, errors.Join(err, done())
 		}
 		src.Base, done = base.disk, func() error { return errors.Join(closeBase(true), closeSnap(true)) }
+		// The kernel would otherwise read beyond each changed range, by up to several times its length.
+		for _, disk := range []hostio.Disk{snap.disk, base.disk} {
+			if d, ok := disk.(hostio.ReadaheadDisabler); ok {
+				d.DisableReadahead()
+			}
+		}
 	}
 	if src.Extents, err = t.extents(ctx, snap, base); err != nil {
 		return src, nil, errors.Join(err, done())
@@ -187,7 +196,8 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		return rep, err
 	}
 	if access.Path == "" {
-		rep.SizeKiB = d.Observed.SizeKiB
+		// An earlier attempt has completed the snapshot, and has compared the sum before that.
+		rep.SizeKiB, rep.Sum = d.Observed.SizeKiB, v.Sum
 		return rep, nil
 	}
 	defer func() {
@@ -213,8 +223,8 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		err = t.receive(ctx, v, writeTarget(disk, access), disk.Size(), from,
 			progressSaver[downloadProgress](ctx, t, v, disk.Sync))
 	}
-	if err == nil && t.job.Digest && v.Digest != "" {
-		rep.Digest, err = v.Digest, compareDigest(ctx, disk, v)
+	if err == nil && t.job.Digest {
+		rep.Digest, rep.Sum, err = t.compareContent(ctx, disk, v)
 	}
 	if err == nil && t.job.CheckFileSystem {
 		// Check before the snapshot is taken, because replaying a journal writes and a ZFS snapshot is

@@ -33,6 +33,12 @@ type Disk interface {
 // Extent is a range of a disk, in bytes.
 type Extent struct{ Offset, Length int64 }
 
+// ReadaheadDisabler is a Disk from which the host may read more than was requested.
+type ReadaheadDisabler interface {
+	// DisableReadahead asks the host to read only what is requested.
+	DisableReadahead()
+}
+
 // BlockSharer is a Disk that can determine which of its blocks are physically shared with another Disk.
 type BlockSharer interface {
 	Disk

@@ -79,6 +79,8 @@ type Transfer struct {
 	Replicas int `json:",omitempty"`
 	// Batch is the ID of the operation that restores this resource together with others.
 	Batch string `json:",omitempty"`
+	// OriginalUUID is the UUID of the snapshot with which a restore test compares a backup that has no digest.
+	OriginalUUID string `json:",omitempty"`
 	// ContentMatches is set if a restore test has compared the digests of all volumes.
 	ContentMatches bool `json:",omitempty"`
 	// Replace allows a restore to replace the data of its resource.

@@ -169,8 +169,13 @@ type Extensions struct {
 	Layouts map[string]Layout `json:"layouts,omitempty"`
 	// DataKeys holds the secret keys of encrypted objects. Only an encrypted manifest may have them.
 	DataKeys map[string]string `json:"data_keys,omitempty"`
-	// Digests holds the result of shipping.Digest for the snapshot, by volume number.
-	Digests     map[string]string `json:"digests,omitempty"`
+	// Digests holds the result of shipping.Digest for the snapshot, by volume number. It omits the volumes that were
+	// not read entirely, as is usual for an incremental.
+	Digests map[string]string `json:"digests,omitempty"`
+	// Sums holds the shipping.BlockSum of the snapshot, by volume number.
+	Sums map[string]string `json:"sums,omitempty"`
+	// Used holds the shipping.UsedMap of a ZFS snapshot, by volume number.
+	Used        map[string][]byte `json:"used,omitempty"`
 	Consistency v1.Consistency    `json:"consistency,omitempty"`
 	// LockedUntil is the earliest end of the object locks of the backup and all of its bases.
 	LockedUntil time.Time `json:"locked_until,omitzero"`

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// BuildJob returns the job for the node of a transfer. A restore requires the catalog of its remote.
+// BuildJob returns the job for the node of a transfer. A restore and an incremental backup to a bucket require the
+// catalog of their remote.
 func BuildJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.ShipJob, error) {
 	job, err := describeJob(w, t, c)
 	rem, ok := w.Remotes.Get(t.Remote)
@@ -74,6 +75,7 @@ func describeJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (
 		job.Kind, job.CheckFileSystem = link.ShipDownload, t.Kind == model.TransferRestoreTest
 		job.Volumes, err = volumesToRead(n.Devices, t, c)
 		setBaseDevices(w, t, job.Volumes)
+		setOriginals(w, t, job.Volumes)
 		if t.From != nil && t.From.Linstor != nil {
 			job.Remote.Listen = objectKeys(job.Volumes)
 		}
@@ -92,6 +94,7 @@ func describeJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (
 		})
 	}
 	setBaseDevices(w, t, job.Volumes)
+	setBaseSums(w, t, c, job.Volumes)
 	return job, nil
 }
 
@@ -184,6 +187,7 @@ func volumesToRead(
 			UUID:    d.UUID,
 			Pool:    d.Pool,
 			Digest:  b.Manifest.Extended().Digests[volumeKey(d.Number)],
+			Sum:     b.Manifest.Extended().Sums[volumeKey(d.Number)],
 			SizeKiB: max(storage.Usable, b.Manifest.Definition.Volumes[volumeKey(d.Number)].SizeKiB),
 		}
 		for _, member := range chain {

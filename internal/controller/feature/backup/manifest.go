@@ -36,6 +36,8 @@ func BuildManifest(
 			Schedule:    t.Schedule,
 			DataKeys:    map[string]string{},
 			Digests:     map[string]string{},
+			Sums:        map[string]string{},
+			Used:        map[string][]byte{},
 			Consistency: s.Consistency,
 			Suspect:     n.Suspicion != "",
 			Placement:   placementOf(w, t),
@@ -59,15 +61,7 @@ func BuildManifest(
 			Finished: now.UnixMilli(),
 			Node:     t.Node,
 		})
-		for _, p := range v.Parts {
-			m.Holdfast.Parts[key] = append(m.Holdfast.Parts[key], backupmanifest.Part(p))
-		}
-		if v.DataKey != "" {
-			m.Holdfast.DataKeys[key] = v.DataKey
-		}
-		if v.Digest != "" {
-			m.Holdfast.Digests[nr] = v.Digest
-		}
+		addChecksums(m.Holdfast, key, v)
 	}
 	for _, d := range n.Devices {
 		m.Holdfast.Sources[strconv.Itoa(d.Number)] = d.Source
@@ -79,6 +73,25 @@ func BuildManifest(
 		m.LUKS = &backupmanifest.LUKS{Key: r.Key, Hash: r.Hash, Salt: r.Salt, Derivation: r.Derivation}
 	}
 	return backup.ManifestKey(), m
+}
+
+// addChecksums records what is needed to decrypt and check the object with the given key.
+func addChecksums(e *backupmanifest.Extensions, key string, v link.ShipVolumeReport) {
+	for _, p := range v.Parts {
+		e.Parts[key] = append(e.Parts[key], backupmanifest.Part(p))
+	}
+	if v.DataKey != "" {
+		e.DataKeys[key] = v.DataKey
+	}
+	if v.Digest != "" {
+		e.Digests[volumeKey(v.Number)] = v.Digest
+	}
+	if v.Sum != "" {
+		e.Sums[volumeKey(v.Number)] = v.Sum
+	}
+	if v.Used != nil {
+		e.Used[volumeKey(v.Number)] = v.Used
+	}
 }
 
 // nonNil returns an empty map in place of nil, because LINSTOR's fields are never null.

@@ -77,10 +77,17 @@ func startVerification(
 		}
 	}
 	var firstErr error
-	for _, n := range nodesByLoad(tx.World, in.NodeName) {
+	nodes := nodesByLoad(tx.World, in.NodeName)
+	if i := slices.IndexFunc(nodes, func(n *model.Node) bool {
+		return in.Restore && originalOn(tx.World, b, n.Name) != ""
+	}); i > 0 {
+		nodes = slices.Concat(nodes[i:i+1], nodes[:i], nodes[i+1:])
+	}
+	for _, n := range nodes {
 		t.Node = n.Name
 		err := error(nil)
 		if in.Restore {
+			t.OriginalUUID = originalOn(tx.World, b, n.Name)
 			err = addScratchSnapshot(tx, t, b, n)
 		}
 		if err == nil {

@@ -10,7 +10,8 @@ const (
 func backupAssuranceTable() []Property {
 	return []Property{
 		{Key: KeyBackupDigest, Constraint: trueFalse(), Default: "true", in: ctrl | rscDefOrGroup,
-			Help: "Whether a backup reads its entire snapshot to record a digest, and a restore compares it"},
+			Help: "Whether a backup records a digest, for which a full one reads its entire snapshot, and a restore " +
+				"compares it"},
 		{Key: KeyBackupRPO, Constraint: between(0, 10*365*24*60), Default: "0", Unit: "minutes",
 			in:   ctrl | rscDefOrGroup,
 			Help: "Age of the newest intact backup at which an alert is raised; 0 disables the alert"},

@@ -150,7 +150,8 @@ func (s *Runner) prepareJob(ctx context.Context, t *model.Transfer) {
 	s.jobs[t.ID] = job
 }
 
-// prepare reads the catalog of a transfer's remote or, for a new backup, reserves its name.
+// prepare reads the catalog of a transfer's remote and, for a new backup, reserves its name. A full backup gets no
+// catalog.
 func (s *Runner) prepare(ctx context.Context, w *model.World, t *model.Transfer) (*backupmanifest.Catalog, error) {
 	switch {
 	case t.To != nil, t.Kind == model.TransferMove:
@@ -163,7 +164,7 @@ func (s *Runner) prepare(ctx context.Context, w *model.World, t *model.Transfer)
 		return nil, err
 	}
 	if t.Kind == model.TransferBackup {
-		return nil, s.prepareUpload(ctx, store, t)
+		return s.prepareUpload(ctx, store, t)
 	}
 	return s.readCatalog(ctx, t.Remote, store, "")
 }
@@ -176,22 +177,22 @@ const outageTimeout = 10 * time.Minute
 // the full backup.
 //
 // The base is final once the name is claimed, because the node may then have uploaded an incremental stream.
-func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Transfer) error {
+func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Transfer) (*backupmanifest.Catalog, error) {
 	isClaimed := backup.OwnsName(t)
 	if isClaimed {
 		// An earlier controller may have written the manifest. Another upload would not match its keys and checksums.
 		if isComplete, err := s.finishIfComplete(ctx, store, t); isComplete || err != nil {
-			return cmp.Or(err, errRetryLater)
+			return nil, cmp.Or(err, errRetryLater)
 		}
 	}
-	switch isUsable, err := s.hasUsableBase(ctx, store, t); {
+	switch c, isUsable, err := s.checkBase(ctx, store, t); {
 	case err != nil, isUsable && isClaimed:
-		return err
+		return c, err
 	case isUsable:
-		return s.claimName(ctx, store, t)
+		return c, s.claimName(ctx, store, t)
 	case isClaimed:
-		return apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' is no longer usable as a base.", t.BaseBackup).
-			Fix("Repeat the backup; it will be a full one.")
+		return nil, apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' is no longer usable as a base.",
+			t.BaseBackup).Fix("Repeat the backup; it will be a full one.")
 	}
 	s.cfg.Log.Warn("the previous backup is incomplete, is damaged or has another key; creating a full backup",
 		"res", t.Definition, "remote", t.Remote)
@@ -201,22 +202,24 @@ func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Trans
 		tx.PutTransfer(&next)
 		return nil
 	})
-	return errRetryLater
+	return nil, errRetryLater
 }
 
-// hasUsableBase reports whether the chain below a backup is intact. A full backup needs none.
-func (s *Runner) hasUsableBase(ctx context.Context, store bucket, t *model.Transfer) (bool, error) {
+// checkBase reports whether the chain below a backup is intact, and returns its catalog. A full backup needs none.
+func (s *Runner) checkBase(
+	ctx context.Context, store bucket, t *model.Transfer,
+) (c *backupmanifest.Catalog, isUsable bool, err error) {
 	if t.BaseBackup == "" {
-		return true, nil
+		return nil, true, nil
 	}
-	c, err := s.readCatalog(ctx, t.Remote, store, t.Definition+"_")
+	c, err = s.readCatalog(ctx, t.Remote, store, t.Definition+"_")
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
 	base, exists := c.Find(t.BaseBackup)
 	// A chain has a single key, so that an old key is not needed for new backups.
 	hasSameKey := exists && base.Manifest.KeyID == store.currentKeyID()
-	return hasSameKey && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base), nil
+	return c, hasSameKey && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base), nil
 }
 
 // applyReport processes a node's report about a transfer.
@@ -234,6 +237,7 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 		s.mu.Unlock()
 		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 			backup.RecordSuccessfulRead(tx, t, job, r)
+			backup.WarnIfUnchecked(tx, t, job, r)
 			return nil
 		})
 	}

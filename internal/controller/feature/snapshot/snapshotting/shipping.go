@@ -16,7 +16,8 @@ func TransferUsing(w *model.World, s *model.SnapshotDefinition) *model.Transfer 
 func IsUsedBy(s *model.SnapshotDefinition, t *model.Transfer) bool {
 	isBase := t.Phase == model.TransferRunning && t.BaseSnapshot != "" && model.Key(t.BaseSnapshot) == model.Key(s.Name)
 	inProgress := t.Active() && t.Phase != model.TransferCleaning
-	return inProgress && (t.SnapshotUUID == s.UUID || isBase)
+	isOriginal := t.OriginalUUID != "" && t.OriginalUUID == s.UUID
+	return inProgress && (t.SnapshotUUID == s.UUID || isBase || isOriginal)
 }
 
 // IsTemporary reports whether a snapshot exists only until a clone or a scrub is complete.
