@@ -38,6 +38,7 @@ type host struct {
 	t       *testing.T
 	api     http.Handler
 	hookDir string
+	pool    string
 }
 
 func runCommand(t *testing.T, argv ...string) string {
@@ -125,7 +126,7 @@ func newHost(t *testing.T) *host {
 	wg.Go(func() { ag.Run(ctx) })
 	wg.Go(func() { _ = ctl.Run(ctx) })
 	t.Cleanup(func() { cancel(); wg.Wait() })
-	h := &host{t: t, api: ctl.API(), hookDir: hookDir}
+	h := &host{t: t, api: ctl.API(), hookDir: hookDir, pool: dir}
 	h.setUp(dir)
 	return h
 }
