@@ -171,3 +171,27 @@ func fiftyBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "backup", "schedule", "enable", "store", "daily")
 	c.awaitBackups(ctx, t, 50)
 }
+
+// incrementalReads changes 1 % of a replicated thin volume, and counts what the backup reads from the pool.
+func incrementalReads(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.startBucket(ctx, t)
+	c.allowSlowSnapshots(ctx, t)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "400M")
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
+	n, device := l.Node(1), c.device(ctx, t, l.Node(1), "vol")
+	t.Log(mustShell(ctx, t, n, `sectors() { awk '{print $3}' /sys/block/$(basename $(realpath $data))/stat; }
+data=/dev/mapper/vg-pool_tdata
+{ yes old || true; } | dd of=`+device+` bs=1M count=100 iflag=fullblock oflag=direct status=none
+mkfs.ext4 -q -F -E nodiscard `+device+` 8M
+holdfast backup create store vol --node n1 -s s1 --wait >&2
+for i in $(seq 64); do
+	dd if=/dev/urandom of=`+device+` bs=64k count=1 seek=$((128 + i * 23)) oflag=direct status=none
+done
+before=$(sectors)
+holdfast backup create store vol --node n1 -s s2 --wait >&2
+kib=$((($(sectors) - before) / 2))
+echo "the incremental backup read $kib KiB of 409600 KiB"
+((kib > 0 && kib <= 3 * 4096))`))
+	c.testRestore(ctx, t, "vol")
+}

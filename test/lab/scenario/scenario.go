@@ -109,6 +109,7 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},
 		{Name: "backups/to-another-cluster", Nodes: 2, Modules: drbd, Binaries: true, Run: backupToAnotherCluster},
 		{Name: "backups/restore-all", Nodes: 2, Modules: drbd, Binaries: true, Run: restoreEverything},
+		{Name: "backups/incremental-reads", Nodes: 2, Modules: drbd, Binaries: true, Run: incrementalReads},
 		{Name: "monitoring/latency-source", Nodes: 2, Modules: drbd, Binaries: true, Run: findLatencySource},
 		{Name: "backups/fifty-at-once", Binaries: true, Run: fiftyBackups},
 		{Name: "replicated/adopt-from-linstor", Modules: drbd, Binaries: true, Targets: []string{"dist"},

@@ -32,6 +32,7 @@ func zfsBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, l.Node(1), `cd /srv/s3/backups
 objects=(data_00000_*)
 test $(stat -c %s ${objects[1]}) -lt 1200000
+test $(grep -l '"digests"' data_*.meta | wc -l) = 1 # only the full backup has read its entire snapshot
 zstd -d <${objects[0]} | zfs receive -F tank/theirs@full
 zstd -d <${objects[1]} | zfs receive -F tank/theirs@increment
 zfs send tank/theirs@full | zstd >${objects[0]/data/them}
