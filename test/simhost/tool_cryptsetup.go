@@ -2,6 +2,7 @@ package simhost
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -382,6 +383,9 @@ func (l *LUKS) changeKey(c *cryptCall) hostio.Result {
 		return fail(cryptNoKey, "No key available with this passphrase.")
 	}
 	h.Slots[slot] = passDigest(newPass)
+	if h.Type == "luks2" { // the new slot does not inherit the key derivation of the old one
+		h.PBKDF = cmp.Or(c.o.values["pbkdf"], "argon2id")
+	}
 	h.Epoch++
 	writeHeader(d, h)
 	l.m.noteChange()

@@ -106,6 +106,17 @@ func (l *LUKS) UnlockedBy(device, passphrase string) (opens bool) {
 	return opens
 }
 
+// KeyDerivation returns the function that derives the key from the passphrase of the container on a device.
+func (l *LUKS) KeyDerivation(device string) (name string) {
+	l.m.withLock(func() {
+		if d := l.m.findDevice(device); d != nil {
+			h, _ := readHeader(d)
+			name = h.PBKDF
+		}
+	})
+	return name
+}
+
 // AddKey adds a second passphrase to the container on a device, as an interrupted passphrase change would.
 func (l *LUKS) AddKey(device, passphrase string) {
 	l.m.withLock(func() {

@@ -254,6 +254,10 @@ type Part struct {
 	Props   map[string]string `json:"props,omitempty"`
 }
 
+// RandomPassphrasePrefix starts the passphrases that the controller generates, and no passphrase of a user. Because
+// the passphrase itself tells its origin, that stays known through snapshots, backups and recovery.
+const RandomPassphrasePrefix = "holdfast-random-256:"
+
 // LUKS holds the encryption settings of a volume.
 type LUKS struct {
 	// Passphrase unlocks the volume. It is empty until the cluster's master passphrase has been entered. It

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
@@ -19,8 +20,8 @@ import (
 const PropPassphrase = "Encryption/Passphrase"
 
 const (
-	// randomBytes is the length of a generated passphrase before base64 encoding.
-	randomBytes = 20
+	// randomBytes is the entropy of a generated passphrase. The nodes do not stretch it.
+	randomBytes = 32
 	// maxPassphraseBytes is the maximum line length that cryptsetup reads.
 	maxPassphraseBytes = 512
 )
@@ -51,6 +52,9 @@ func CheckPassphrase(field, passphrase string) error {
 			Fix("Use at most %d bytes.", maxPassphraseBytes)
 	case strings.ContainsAny(passphrase, "\n\r\x00"):
 		return invalid.Because("field '%s' contains a line break or a zero byte", field).Fix("Use one line of text.")
+	case strings.HasPrefix(passphrase, link.RandomPassphrasePrefix):
+		return invalid.Because("field '%s' starts with '%s', which is reserved for generated passphrases", field,
+			link.RandomPassphrasePrefix).Fix("Choose another passphrase.")
 	}
 	return nil
 }
@@ -138,7 +142,7 @@ func newKey(tx *model.Tx, k masterkey.Key, d *model.Definition, number int) (str
 		}
 	}
 	if passphrase == "" {
-		passphrase = base64.StdEncoding.EncodeToString(tx.Random(randomBytes))
+		passphrase = link.RandomPassphrasePrefix + base64.StdEncoding.EncodeToString(tx.Random(randomBytes))
 	}
 	return k.Encrypt(passphrase, tx.Random)
 }

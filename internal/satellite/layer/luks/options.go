@@ -1,9 +1,11 @@
 package luks
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
@@ -25,8 +27,27 @@ const (
 
 // formatArgs holds the luksFormat arguments and the resulting header size.
 type formatArgs struct {
-	args      []string
+	user      toolopt.Options
+	offset    []string
 	headerKiB int64
+}
+
+// args returns the arguments for a container with the given passphrase.
+func (o formatArgs) args(passphrase string) []string {
+	return slices.Concat(derivationArgs(o.user, passphrase), o.offset, o.user.Args())
+}
+
+// derivationArgs returns the defaults for deriving a key from a passphrase. Stretching costs seconds and much memory
+// at every opening, and adds nothing to a passphrase that is as strong as the key.
+func derivationArgs(user toolopt.Options, passphrase string) []string {
+	if user.Has("--pbkdf", "--pbkdf-memory") {
+		return nil
+	}
+	isTuned := user.Has("--iter-time", "--pbkdf-force-iterations", "--pbkdf-parallel")
+	if !isTuned && strings.HasPrefix(passphrase, link.RandomPassphrasePrefix) {
+		return []string{"--pbkdf", "pbkdf2", "--pbkdf-force-iterations", minIterations}
+	}
+	return []string{"--pbkdf-memory", pbkdfMemoryKiB}
 }
 
 // formatOptions parses the user's luksFormat options. If they do not determine the header size, it sets a
@@ -36,18 +57,15 @@ func formatOptions(props map[string]string) (formatArgs, error) {
 	if err != nil {
 		return formatArgs{}, err
 	}
-	var fixed []string
-	if !opts.Has("--pbkdf", "--pbkdf-memory") {
-		fixed = append(fixed, "--pbkdf-memory", pbkdfMemoryKiB)
-	}
 	bytes, specified, err := headerBytes(opts)
 	if err != nil {
 		return formatArgs{}, err
 	}
+	out := formatArgs{user: opts, headerKiB: bytes / 1024}
 	if !specified {
-		fixed = append(fixed, "--offset", strconv.Itoa(defaultHeaderBytes/512))
+		out.offset = []string{"--offset", strconv.Itoa(defaultHeaderBytes / 512)}
 	}
-	return formatArgs{args: append(fixed, opts.Args()...), headerKiB: bytes / 1024}, nil
+	return out, nil
 }
 
 // headerBytes returns the data offset that results from the user's options. specified reports whether the
@@ -126,3 +144,6 @@ func parseSize(s string) (int64, bool) {
 
 // pbkdfMemoryKiB limits the memory for key derivation. A higher value would fail on nodes with little memory.
 const pbkdfMemoryKiB = "262144"
+
+// minIterations is the fewest iterations of PBKDF2 that cryptsetup accepts.
+const minIterations = "1000"

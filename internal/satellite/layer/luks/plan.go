@@ -149,7 +149,7 @@ func (p *volumePlanner) format() error {
 		return err
 	}
 	argv := []string{"cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2", "--uuid", p.v.UUID}
-	argv = append(argv, o.args...)
+	argv = append(argv, o.args(p.v.LUKS.Passphrase)...)
 	p.addStep(provider.EffectCreate, "encrypt the new volume", p.passphrase(),
 		append(argv, "--key-file", "-", p.lower.Path)...)
 	if p.in.Preview {
