@@ -53,7 +53,7 @@ func (l *LUKS) cryptActions() map[string]struct {
 	return map[string]action{
 		"luksFormat": {l.format, 1,
 			with(append(pbkdf, "c|cipher:", "s|key-size:", "sector-size:", "uuid:", "label:", "o|offset:",
-				"luks2-metadata-size:", "luks2-keyslots-size:", "use-urandom", "use-random")...)},
+				"luks2-metadata-size:", "luks2-keyslots-size:", "use-urandom", "use-random", "master-key-file:")...)},
 		"refresh":       {l.refresh, 1, open.spec},
 		"luksRemoveKey": {l.removeKey, 1, common},
 		"open":          open, "luksOpen": open, "close": closing, "luksClose": closing, "erase": erase,
@@ -147,6 +147,12 @@ func (l *LUKS) format(c *cryptCall) hostio.Result {
 	}
 	if d.size() <= h.OffsetBytes {
 		return fail(cryptError, "Device %s is too small.", c.args[0])
+	}
+	if file, given := c.o.values["master-key-file"]; given {
+		if file != hostio.SecretPath || len(c.cmd.Secret) < h.KeyBits/8 {
+			return fail(cryptError, "Cannot read %d bytes from keyfile %s.", h.KeyBits/8, file)
+		}
+		h.Master = passDigest(c.cmd.Secret[:h.KeyBits/8])
 	}
 	h.Slots[0] = passDigest(pass)
 	writeHeader(d, h)

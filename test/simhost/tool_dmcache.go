@@ -354,6 +354,9 @@ func (c *Caches) drop(name string) {
 // firstBlock returns the first 4 KiB of a device. For a cache superblock, it contains the magic number of the
 // target.
 func firstBlock(d *Device) []byte {
+	if c, ok := d.content().redirect.(encryptedContent); ok && d.content().writes == 0 && len(c.all()) == 0 {
+		return c.blank
+	}
 	b := make([]byte, 4096)
 	switch d.content().Get(keyCacheSuper) {
 	case "writecache":

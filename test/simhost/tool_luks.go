@@ -192,6 +192,13 @@ func writeHeader(d *Device, h luksHeader) {
 type encryptedContent struct {
 	below  *Content
 	prefix string
+	// blank is what a block of zeros on the backing device decrypts to.
+	blank []byte
+}
+
+func blankBlock(h luksHeader) []byte {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", h.Master, h.Cipher, h.SectorBytes))
+	return slices.Repeat(sum[:], 4096/len(sum))
 }
 
 func (s encryptedContent) get(key string) string { return s.below.Get(s.prefix + key) }
@@ -220,7 +227,8 @@ func (l *LUKS) activate(p *mapping) {
 	p.dev = l.m.addDevice(&Device{Path: "/dev/mapper/" + p.name, KName: l.m.nextDM(), Type: "crypt",
 		SizeBytes: max(lower.size()-p.header.OffsetBytes, 0), SectorBytes: p.header.SectorBytes, ReadOnly: p.readOnly,
 		Parents: []string{lower.Path},
-		Content: &Content{redirect: encryptedContent{lower.content(), "crypt:" + p.header.Master + ":"}}})
+		Content: &Content{redirect: encryptedContent{lower.content(), "crypt:" + p.header.Master + ":",
+			blankBlock(p.header)}}})
 	l.open[p.name] = p
 	l.m.noteChange()
 }

@@ -270,6 +270,20 @@ type LUKS struct {
 	ChangeToken string `json:"mark,omitempty"`
 	// Corrupt reports that the controller cannot decrypt the stored passphrase.
 	Corrupt bool `json:"corrupt,omitempty"`
+	// VolumeKey, if set, is the key with which a new container encrypts its data, in place of a random one. It is
+	// never persisted.
+	VolumeKey []byte `json:"volume_key,omitempty"`
+	// ReportBlank has the node report BlankDigestID, and withhold the volume from the layers above.
+	ReportBlank bool `json:"report_blank,omitempty"`
+}
+
+// BlankDigestID is the key in VolumeReport.LayerIDs for the digest of the first 4 KiB of a new, open container. It is
+// equal on two nodes only if zeros on their storage decrypt to the same data.
+const BlankDigestID = "luks-blank"
+
+// WithoutSecrets returns the settings that may be stored, and be part of a fingerprint.
+func (l *LUKS) WithoutSecrets() *LUKS {
+	return &LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt, ReportBlank: l.ReportBlank}
 }
 
 // Report is one line of the watch stream. Each report describes the latest state; older reports may be lost.
@@ -385,6 +399,7 @@ type VolumeReport struct {
 	DRBD *DRBDVolumeReport `json:"drbd,omitempty"`
 	// LayerIDs holds random identifiers that LINSTOR's devices carry and that cannot be changed while they are
 	// in use, under keys that the layers choose. The takeover continues once Resource.LayerIDs contains them.
+	// It also holds BlankDigestID.
 	LayerIDs map[string]string `json:"layer_ids,omitempty"`
 }
 

@@ -3,6 +3,8 @@ package rules
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -91,4 +93,16 @@ func forgetFormerKeys(tx *model.Tx, r *model.Resource) {
 		next.Volumes[i].FormerKey = ""
 	}
 	tx.PutResource(&next)
+}
+
+// compareBlankVolumes decides whether new encrypted replicas need an initial sync.
+func compareBlankVolumes(tx *model.Tx, d *model.Definition) {
+	drbdalloc.CompareBlankVolumes(tx, d, func(r *model.Resource, volume int) string {
+		if st, ok := replica.CurrentStatus(tx.World, r); ok {
+			if vs, ok := st.Volume(volume); ok {
+				return vs.LayerIDs[link.BlankDigestID]
+			}
+		}
+		return ""
+	})
 }

@@ -37,6 +37,7 @@ func All() []engine.Rule {
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
 		forEach("record creation", touchedDefinitions, recordCreation),
+		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),
 		forEach("forget former peers", touchedDefinitions, forgetPeers),
 		forEach("retire ports", touchedDefinitions, retirePorts),

@@ -179,7 +179,7 @@ func (dg *digester) snapshotOpener(instruction string, s link.Snapshot) digestOp
 	}
 }
 
-// digestSource describes a snapshot volume for openCopySource. Each replica has its own LUKS volume key, so only
+// digestSource describes a snapshot volume for openCopySource. A replica may have its own LUKS volume key, so only
 // the decrypted data can be compared.
 func (dg *digester) digestSource(resource string, s link.Snapshot, number int) (link.Volume, bool) {
 	dg.agent.mu.Lock()

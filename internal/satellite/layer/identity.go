@@ -22,6 +22,11 @@ type Adopter interface{ Adopts() }
 // RequestID asks the controller to add the identifier of a device that LINSTOR created to link.Resource.LayerIDs.
 // The layer must have verified that the device belongs to the volume. The layers above are not planned meanwhile.
 func (o *Output) RequestID(volume int, key, id string) {
+	o.ReportID(volume, key, id, "The controller has not recorded the identifier "+id+" yet.")
+}
+
+// ReportID reports an identifier, and keeps the layers above from being planned for the given reason.
+func (o *Output) ReportID(volume int, key, id, reason string) {
 	if o.LayerIDs == nil {
 		o.LayerIDs = map[int]map[string]string{}
 	}
@@ -29,5 +34,5 @@ func (o *Output) RequestID(volume int, key, id string) {
 		o.LayerIDs[volume] = map[string]string{}
 	}
 	o.LayerIDs[volume][key] = id
-	o.Waiting = append(o.Waiting, "The controller has not recorded the identifier "+id+" yet.")
+	o.Waiting = append(o.Waiting, reason)
 }

@@ -44,6 +44,14 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if len(c.Stdin) > 0 {
 		p.Stdin = bytes.NewReader(c.Stdin)
 	}
+	if len(c.Secret) > 0 {
+		pipe, err := filledPipe(c.Secret)
+		if err != nil {
+			return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
+		}
+		defer pipe.Close()
+		p.ExtraFiles = []*os.File{pipe}
+	}
 	p.Stdout, p.Stderr = stdout, stderr
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// An orphaned child may keep the pipes open after the command has exited.
@@ -61,6 +69,23 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 		return hostio.Result{}, fmt.Errorf("run %s: more than %d bytes: %w", c.Argv[0], limit, ErrOutputTooLong)
 	}
 	return hostio.Result{Stdout: stdout.buf, Stderr: stderr.buf, ExitCode: p.ProcessState.ExitCode()}, nil
+}
+
+// filledPipe returns the reading end of a pipe that holds data and has no writer.
+func filledPipe(data []byte) (*os.File, error) {
+	const minPipeBytes = 4096 // more data could block forever
+	if len(data) > minPipeBytes {
+		return nil, errors.New("the secret input is too long")
+	}
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	_, err = w.Write(data)
+	if err = errors.Join(err, w.Close()); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
 }
 
 // await waits for a command to exit. It returns nil if the command exited normally, with any exit code.

@@ -70,6 +70,13 @@ func TestRunEnvironmentAndStdin(t *testing.T) {
 	}
 }
 
+func TestRunPassesASecretBesideStdin(t *testing.T) {
+	c := hostio.Cmd{Argv: []string{"cat", hostio.SecretPath, "-"}, Secret: []byte("one"), Stdin: []byte("two")}
+	if res, err := New().Run(t.Context(), c); err != nil || string(res.Stdout) != "onetwo" {
+		t.Errorf("stdout = %q, error %v", res.Stdout, err)
+	}
+}
+
 func TestRunIgnoresUnreadStdin(t *testing.T) {
 	c := sh(`exit 0`)
 	c.Stdin = bytes.Repeat([]byte("x"), 1<<20)

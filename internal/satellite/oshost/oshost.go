@@ -7,7 +7,7 @@
 // context is canceled, its entire process group is killed. If that has no effect, as for a process in
 // uninterruptible sleep, the caller gets an error and the process is reaped in the background.
 //
-// The package must never use a shell or reveal the contents of Cmd.Stdin.
+// The package must never use a shell or reveal the contents of Cmd.Stdin and Cmd.Secret.
 package oshost
 
 import (

@@ -23,8 +23,8 @@ func withoutSecrets(set wire.Set) wire.Set {
 				withoutToken := *c
 				withoutToken.Offer, r.Volumes[j].Copy, r.Fingerprint = nil, &withoutToken, ""
 			}
-			if l := r.Volumes[j].LUKS; l != nil && (l.Passphrase != "" || l.Previous != "") {
-				r.Volumes[j].LUKS = &wire.LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt}
+			if l := r.Volumes[j].LUKS; l != nil && (l.Passphrase != "" || l.Previous != "" || l.VolumeKey != nil) {
+				r.Volumes[j].LUKS = l.WithoutSecrets()
 				r.Fingerprint = ""
 			}
 		}

@@ -20,7 +20,7 @@ func TestWithoutSecrets(t *testing.T) {
 				Fingerprint: "f2",
 				Volumes: []wire.Volume{{
 					Number: 0,
-					LUKS:   &wire.LUKS{Passphrase: "hush", Previous: "hushed", ChangeToken: "m"},
+					LUKS:   &wire.LUKS{Passphrase: "hush", Previous: "hushed", ChangeToken: "m", VolumeKey: []byte{1}},
 				}},
 			},
 		},
@@ -30,7 +30,7 @@ func TestWithoutSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(string(data), "hush") {
+	if strings.Contains(string(data), "hush") || strings.Contains(string(data), "volume_key") {
 		t.Errorf("the stored set contains a secret: %s", data)
 	}
 	luks := original.Resources[1].Volumes[0].LUKS

@@ -23,6 +23,9 @@ type Cmd struct {
 	Argv []string
 	// Stdin is the standard input of the command. It is never logged or shown, so use it to pass secrets.
 	Stdin []byte
+	// Secret is a second secret input, of at most 4 KiB, which the command reads from SecretPath. Only Host.Run
+	// passes it.
+	Secret []byte `json:",omitempty"`
 	// Env lists additional environment variables as NAME=value. Like Stdin, they are never logged or shown.
 	Env []string
 	// Timeout is how long the command may make no progress (use no CPU time and perform no I/O) before it is
@@ -31,6 +34,9 @@ type Cmd struct {
 	// Realtime requests that ordinary threads do not preempt the command, if the host permits that.
 	Realtime bool `json:",omitempty"`
 }
+
+// SecretPath is the file from which a command reads Cmd.Secret. It is a pipe, so the secret is never stored.
+const SecretPath = "/proc/self/fd/3"
 
 // Command returns a Cmd with the given arguments.
 func Command(argv ...string) Cmd { return Cmd{Argv: argv} }

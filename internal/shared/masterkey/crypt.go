@@ -88,10 +88,21 @@ func (Key) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 
 // New generates a master key and wraps it with a passphrase.
 func New(passphrase string, random Random) (Key, Record, error) {
-	k := Key{bytes: new([keyBytes]byte)}
-	copy(k.bytes[:], random(keyBytes))
+	k := Generate(random)
 	r, err := k.Wrap(passphrase, random)
 	return k, r, err
+}
+
+// Generate returns a random key.
+func Generate(random Random) Key {
+	k := Key{bytes: new([keyBytes]byte)}
+	copy(k.bytes[:], random(keyBytes))
+	return k
+}
+
+// Derive returns n secret bytes that depend only on the key and the label.
+func (k Key) Derive(label string, n int) ([]byte, error) {
+	return hkdf.Key(sha256.New, k.bytes[:], nil, label, n)
 }
 
 // Wrap returns the record of the key wrapped with a passphrase.

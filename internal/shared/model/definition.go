@@ -365,6 +365,10 @@ type Volume struct {
 	// the previous passphrase while a passphrase change is in progress.
 	Key       string `json:",omitempty"`
 	FormerKey string `json:",omitempty"`
+	// SharesKey is set while a new encrypted volume may still skip its initial sync. BlankDigest is what the winner
+	// has reported meanwhile. See drbdalloc.CompareBlankVolumes.
+	SharesKey   bool   `json:",omitempty"`
+	BlankDigest string `json:",omitempty"`
 	// Format is the grant to create the volume's file system. It ends once the file system exists.
 	Format bool `json:",omitempty"`
 	// Parts lists the volume's additional devices.

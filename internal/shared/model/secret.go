@@ -17,6 +17,18 @@ func (w *World) WrappedKey() *masterkey.Record {
 type unlockedKey struct {
 	key        masterkey.Key
 	forLinstor masterkey.Record
+	// transient is unrelated to key, and exists only in memory. It is nil in the offline commands.
+	transient *masterkey.Key
+}
+
+// TransientSecret returns n secret bytes for a label, or nil while the master key is locked. They cannot be derived
+// from anything that is stored, and change whenever the master passphrase is entered.
+func (w *World) TransientSecret(label string, n int) []byte {
+	if w.master == nil || w.master.transient == nil {
+		return nil
+	}
+	secret, _ := w.master.transient.Derive(label, n) // fails only for a length of several KiB
+	return secret
 }
 
 // MasterKey returns the unlocked master key. The result is false if the key is locked or not set.
@@ -53,6 +65,9 @@ func (tx *Tx) RecoverWrappedKey(r masterkey.Record, cluster string) {
 // locked.
 func (tx *Tx) Unlock(k masterkey.Key, forLinstor masterkey.Record) {
 	tx.master = &unlockedKey{key: k, forLinstor: forLinstor}
+	if tx.Random != nil {
+		tx.master.transient = new(masterkey.Generate(tx.Random))
+	}
 	for r := range tx.Resources.All {
 		if HasLayer(r.Stack, v1.LayerTypeLuks) {
 			tx.touchDefinition(r.Definition)

@@ -109,3 +109,27 @@ func (c cluster) checkLocked(ctx context.Context, t *testing.T) {
 		}
 	}
 }
+
+// thinLUKS creates an empty encrypted volume. It must stay thin, and read the same on all replicas, also on one that
+// is added later.
+func thinLUKS(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUp(ctx, t, l)
+	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", "correct horse battery")
+	c.defineResource(ctx, t, "vol", "200M", "drbd,luks,storage")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
+	for _, n := range []*vm.Node{l.Node(1), l.Node(2)} {
+		// The LUKS header takes 16 MiB.
+		mustShell(ctx, t, n, `used=$(lvs --noheadings -o data_percent --select lv_name=vol_00000)
+echo "$used % are allocated"; [ ${used%.*} -lt 15 ]`)
+	}
+	mustShell(ctx, t, l.Node(1), "dd if=/dev/urandom bs=4k count=3 seek=5001 oflag=direct conv=nocreat of="+
+		c.device(ctx, t, l.Node(1), "vol"))
+	c.placeReplica(ctx, t, "vol", l.Node(3))
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	const digest = "dd if=/dev/mapper/Linstor-Crypt-vol_00000 bs=1M count=200 iflag=direct status=none | md5sum"
+	want := mustShell(ctx, t, l.Node(1), digest)
+	checkSum(t, "on the replica without a sync", mustShell(ctx, t, l.Node(2), digest), want)
+	checkSum(t, "on the later replica", mustShell(ctx, t, l.Node(3), digest), want)
+}

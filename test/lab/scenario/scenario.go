@@ -119,6 +119,7 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Targets: []string{"images"},
 			Run: satelliteImage},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
+		{Name: "layers/luks-thin", Modules: drbd, Binaries: true, Run: thinLUKS},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},
 		{Name: "layers/nvme", Binaries: true, Run: nvmeLayer},

@@ -73,7 +73,7 @@ func volumeInstruction(
 		p, ok := w.Pools.Get(r.Node, v.Pool)
 		out.Release, out.Create = ok && p.UsesLvmlockd(), false
 	}
-	addLUKS(w, r, v, &out)
+	addLUKS(w, vd, r, v, &out)
 	addOrigin(w, d, v, &out)
 	return out
 }

@@ -14,14 +14,22 @@ import (
 // luksKeys lists the encryption properties that are also inherited from pools, nodes and the controller.
 var luksKeys = []string{"Luks/AllowDiscards", "StorDriver/LuksFormatOptions", "StorDriver/LuksOpenOptions"}
 
+// volumeKeyBytes is the longest key of the kernel's disk ciphers. cryptsetup reads as much of it as it needs.
+const volumeKeyBytes = 64
+
 // addLUKS adds the LUKS settings to a volume's instruction. The passphrase is included only while the master
 // key is unlocked.
-func addLUKS(w *model.World, r *model.Resource, v model.Volume, out *link.Volume) {
+func addLUKS(w *model.World, vd model.VolumeDefinition, r *model.Resource, v model.Volume, out *link.Volume) {
 	if !model.HasLayer(r.Stack, v1.LayerTypeLuks) || membership.IsFullyDiskless(r) {
 		return
 	}
 	out.Props = luksProps(w, r, v, out.Props)
 	out.LUKS = luksOf(w, v.Key, v.FormerKey)
+	if v.SharesKey && out.Create {
+		out.LUKS.ReportBlank = true
+		// A volume whose data was lost starts again with a new generation, and so with a new key.
+		out.LUKS.VolumeKey = w.TransientSecret(vd.UUID+"/"+vd.Props[keyCurrentGI], volumeKeyBytes)
+	}
 }
 
 // luksOf returns the settings for the encrypted passphrases of a volume.
@@ -78,7 +86,7 @@ func luksProps(w *model.World, r *model.Resource, v model.Volume, props map[stri
 func stripPassphrases(volumes []link.Volume) {
 	for i := range volumes {
 		if l := volumes[i].LUKS; l != nil {
-			volumes[i].LUKS = &link.LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt}
+			volumes[i].LUKS = l.WithoutSecrets()
 		}
 	}
 }

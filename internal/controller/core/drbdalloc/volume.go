@@ -34,6 +34,7 @@ func PrepareVolume(
 		d = SetBitmapBlock(tx, d, v.Number, BitmapBlockKiB(tx.World, d, vd))
 	}
 	v.Start = chooseStartMode(tx, d, vd, r, *v, addedNodes)
+	v.SharesKey, v.BlankDigest = mayShareKey(tx, d, vd, r, *v), ""
 	return recordWinner(tx, d, r.Node, *v), nil
 }
 

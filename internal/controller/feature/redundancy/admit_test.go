@@ -236,6 +236,9 @@ func TestInitialSyncMustFit(t *testing.T) {
 				SelectFilter: &v1.AutoSelectFilter{LayerStack: []string{"drbd", "luks", "storage"}}}
 		}
 		c.ExpectRejected("POST", "/v1/resource-groups/three/spawn", spawn(70<<20), "would write")
+		// With the sync, the volume fills most of the pool, so that it cannot grow.
+		c.Must("PUT", "/v1/resource-groups/three",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{"DrbdOptions/ForceInitialSync": "True"}})
 		c.Must("POST", "/v1/resource-groups/three/spawn", spawn(50<<20))
 		c.AwaitDisks("empty", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		time.Sleep(2 * time.Minute)

@@ -93,7 +93,7 @@ func buildDesiredState(in layer.Input, scanned *scanResult, found *probeResult, 
 			continue
 		}
 		w.Resource.Volumes = append(w.Resource.Volumes, buildVolume(in, v, me, found))
-		meta, err := buildDesiredMetadata(v, in.MayCreate[v.Number])
+		meta, err := buildDesiredMetadata(withExpectedStart(in, v), in.MayCreate[v.Number])
 		if err != nil {
 			return DesiredState{}, err
 		}
@@ -177,6 +177,15 @@ func buildVolume(in layer.Input, v link.DRBDVolume, me link.DRBDNode, found *pro
 func firstNonEmpty(values ...string) string {
 	i := slices.IndexFunc(values, func(s string) bool { return s != "" })
 	return values[i]
+}
+
+// withExpectedStart lets a preview assume that new encrypted replicas turn out to read the same.
+func withExpectedStart(in layer.Input, v link.DRBDVolume) link.DRBDVolume {
+	isCompared := func(o link.Volume) bool { return o.Number == v.Number && o.LUKS != nil && o.LUKS.ReportBlank }
+	if in.Preview && slices.ContainsFunc(in.Volumes, isCompared) {
+		v.Start = string(drbd.StartSkip)
+	}
+	return v
 }
 
 func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, error) {

@@ -6,8 +6,8 @@
 //     container with the same name or on the same device is never opened, changed or formatted.
 //   - A device is formatted only under the grant to create the volume, and only if it has no signature at all
 //     or has the volume's own header without any key.
-//   - Passphrases are passed to cryptsetup on standard input. They never appear in a command line, step
-//     description, report or error.
+//   - Passphrases are passed to cryptsetup on standard input, and volume keys through a pipe. They never appear
+//     in a command line, step description, report or error.
 package luks
 
 import (

@@ -22,7 +22,9 @@ type volumePlanner struct {
 	head    header
 	// probed reports that head is valid.
 	probed bool
-	out    *layer.Output
+	// blankDigest is set if the instruction asks for it and the container is open.
+	blankDigest string
+	out         *layer.Output
 }
 
 // Plan implements layer.Layer.
@@ -37,7 +39,7 @@ func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 	if !ok {
 		return out, fmt.Errorf("cannot plan the LUKS layer of %s without a scan result", in.Resource.Name)
 	}
-	headers, _ := in.Probed.(probeResult)
+	probed, _ := in.Probed.(probeResult)
 	inUse := false
 	for _, v := range in.Volumes {
 		p := &volumePlanner{
@@ -48,7 +50,8 @@ func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 			out:   &out,
 		}
 		p.mapping, p.isOpen = mappings[p.name]
-		p.head, p.probed = headers[v.Number]
+		p.head, p.probed = probed.headers[v.Number]
+		p.blankDigest = probed.blankDigests[v.Number]
 		inUse = inUse || (p.isOpen && p.mapping.openCount > 0)
 		willBeCreated := p.lower.Planned && !p.isOpen && in.MayCreate[v.Number]
 		var err error
@@ -150,8 +153,11 @@ func (p *volumePlanner) format() error {
 	}
 	argv := []string{"cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2", "--uuid", p.v.UUID}
 	argv = append(argv, o.args(p.v.LUKS.Passphrase)...)
+	if p.v.LUKS.VolumeKey != nil {
+		argv = append(argv, "--master-key-file", hostio.SecretPath) // older versions lack --volume-key-file
+	}
 	p.addStep(provider.EffectCreate, "encrypt the new volume", p.passphrase(),
-		append(argv, "--key-file", "-", p.lower.Path)...)
+		append(argv, "--key-file", "-", p.lower.Path)...).Secret = p.v.LUKS.VolumeKey
 	if p.in.Preview {
 		p.previewDevice()
 		return p.unlock()
@@ -222,6 +228,10 @@ func (p *volumePlanner) updateOpen() error {
 	}
 	p.out.Created[p.v.Number] = true
 	p.report()
+	if p.blankDigest != "" {
+		p.out.ReportID(p.v.Number, link.BlankDigestID, p.blankDigest, fmt.Sprintf(
+			"volume %d waits for the other new replicas, to find out whether it needs an initial sync", p.v.Number))
+	}
 	p.out.Devices[p.v.Number] = layer.Device{
 		Path:         mapperDir + p.name,
 		SizeKiB:      p.mapping.sizeKiB,
@@ -270,9 +280,10 @@ func (p *volumePlanner) updateOpen() error {
 
 func (p *volumePlanner) passphrase() []byte { return []byte(p.v.LUKS.Passphrase) }
 
-func (p *volumePlanner) addStep(e provider.Effect, why string, stdin []byte, argv ...string) {
-	p.out.Steps = append(p.out.Steps, layer.Step{Volume: p.v.Number,
-		Step: provider.Step{Cmd: &hostio.Cmd{Argv: argv, Stdin: stdin}, Why: why, Effect: e}})
+func (p *volumePlanner) addStep(e provider.Effect, why string, stdin []byte, argv ...string) *hostio.Cmd {
+	c := &hostio.Cmd{Argv: argv, Stdin: stdin}
+	p.out.Steps = append(p.out.Steps, layer.Step{Volume: p.v.Number, Step: provider.Step{Cmd: c, Why: why, Effect: e}})
+	return c
 }
 
 func (p *volumePlanner) report() {

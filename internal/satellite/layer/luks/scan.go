@@ -2,6 +2,7 @@ package luks
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -92,13 +93,16 @@ type header struct {
 
 const kindLUKS = "crypto_LUKS"
 
-// probeResult maps volume numbers to headers.
-type probeResult map[int]header
+// probeResult holds the results by volume number.
+type probeResult struct {
+	headers      map[int]header
+	blankDigests map[int]string
+}
 
 // Probe implements layer.Layer. It inspects the devices whose containers are not open, and tests both
 // passphrases during a passphrase change.
 func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
-	out := probeResult{}
+	out := probeResult{headers: map[int]header{}, blankDigests: map[int]string{}}
 	if in.Down {
 		return out, nil
 	}
@@ -108,7 +112,15 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 		if !lower.Present || lower.Path == "" {
 			continue
 		}
-		m, open := mappings[mappingName(in.Resource.Name, v.Number)]
+		name := mappingName(in.Resource.Name, v.Number)
+		m, open := mappings[name]
+		if open && m.uuid == compactUUID(v.UUID) && v.LUKS != nil && v.LUKS.ReportBlank && !in.Preview {
+			digest, err := readBlankDigest(ctx, h, mapperDir+name)
+			if err != nil {
+				return nil, err
+			}
+			out.blankDigests[v.Number] = digest
+		}
 		changingKey := isPassphraseChanging(v.LUKS)
 		if open && (!changingKey || m.uuid != compactUUID(v.UUID)) {
 			continue
@@ -132,9 +144,23 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 				}
 			}
 		}
-		out[v.Number] = head
+		out.headers[v.Number] = head
 	}
 	return out, nil
+}
+
+// readBlankDigest returns link.BlankDigestID. It covers the largest sector, so that it also depends on the sector size.
+func readBlankDigest(ctx context.Context, h hostio.Host, device string) (string, error) {
+	const size = blockKiB << 10
+	r, err := hostio.RunChecked(ctx, h,
+		hostio.Command("dd", "if="+device, "bs="+strconv.Itoa(size), "count=1", "iflag=direct", "status=none"))
+	if err != nil {
+		return "", fmt.Errorf("cannot read the first block of %s: %w", device, err)
+	}
+	if len(r.Stdout) != size {
+		return "", fmt.Errorf("cannot read the first block of %s: got %d bytes", device, len(r.Stdout))
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(r.Stdout)), nil
 }
 
 // Exit codes of blkid.
