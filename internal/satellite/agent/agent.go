@@ -108,6 +108,9 @@ type workItem struct {
 	queued     bool
 	running    bool
 	dirty      bool
+	// isWaiting is set after a pass that waits for something. The next pass needs fresh scans, unless an event of a
+	// layer has caused it.
+	isWaiting bool
 	// forgotten is true if the controller has withdrawn the instruction while a pass was running. The item is
 	// deleted as soon as that pass ends.
 	forgotten bool
@@ -269,6 +272,14 @@ func (a *Agent) requireAllFreshScans() freshness {
 
 // enqueue queues an item unless it is already queued. The caller must hold mu.
 func (a *Agent) enqueue(name string, it *workItem) {
+	if it.isWaiting {
+		it.freshness, it.isWaiting = a.requireAllFreshScans(), false
+	}
+	a.enqueueForEvent(name, it)
+}
+
+// enqueueForEvent is like enqueue, but requires no further scans. The caller must hold mu.
+func (a *Agent) enqueueForEvent(name string, it *workItem) {
 	if it.running {
 		it.dirty = true
 		return
@@ -351,8 +362,9 @@ func (a *Agent) finish(name string, it *workItem, generation uint64, rep link.Re
 	}
 	failed := rep.Progress == progressFailed
 	if changedMeanwhile && !failed {
-		a.enqueue(name, it)
+		a.enqueueForEvent(name, it) // its scans were required when it became dirty
 	}
+	it.isWaiting = rep.Progress == progressWorking
 	it.applyGracePeriod(&rep, time.Now())
 	a.recordError(it, &rep)
 	rep.LinkDir = a.setLinks(name, rep.Volumes)
@@ -371,9 +383,9 @@ func (a *Agent) finish(name string, it *workItem, generation uint64, rep link.Re
 		}
 		return
 	}
-	it.freshness = a.requireAllFreshScans()
 	pause := retryAfter(it.retries)
 	if failed {
+		it.freshness = a.requireAllFreshScans()
 		it.cooldownUntil = time.Now().Add(failureCooldown)
 		if changedMeanwhile {
 			pause = failureCooldown

@@ -121,7 +121,7 @@ func (a *Agent) applyPools(set link.Set) bool {
 		old, existed := a.pools[p.Name]
 		a.pools[p.Name] = p
 		if existed && !reflect.DeepEqual(old.Trash, p.Trash) {
-			a.assignTrash(p)
+			a.assignTrash(p, set.Resources)
 		}
 		old.Trash = p.Trash
 		changed = changed || !reflect.DeepEqual(old, p)
@@ -130,9 +130,17 @@ func (a *Agent) applyPools(set link.Set) bool {
 }
 
 // assignTrash passes the trash of a pool to its scanner. Unlike other changes of a pool, it concerns no resource.
-func (a *Agent) assignTrash(p link.Pool) {
-	if s, ok := a.scannerByKind[p.Kind]; ok {
-		s.setPools(slices.DeleteFunc(a.poolList(), func(o provider.Pool) bool { return a.scannerByKind[o.Kind] != s }))
+func (a *Agent) assignTrash(p link.Pool, instructions []link.Resource) {
+	s, ok := a.scannerByKind[p.Kind]
+	if !ok {
+		return
+	}
+	s.setPools(slices.DeleteFunc(a.poolList(), func(o provider.Pool) bool { return a.scannerByKind[o.Kind] != s }))
+	// A deletion scans the pool itself, and cannot use a scan that has started before its pass.
+	if !slices.ContainsFunc(instructions, func(r link.Resource) bool {
+		isNew := r.Delete && !a.hasInstruction(r)
+		return isNew && slices.ContainsFunc(r.Volumes, func(v link.Volume) bool { return v.Pool == p.Name })
+	}) {
 		a.refresh(s)
 	}
 }

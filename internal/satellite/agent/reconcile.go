@@ -37,13 +37,7 @@ func (a *Agent) reconcile(
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
 	required, completed := maps.Clone(it.freshness), maps.Clone(it.completed)
 	a.mu.Unlock()
-	if required == nil {
-		required = freshness{}
-	}
-	if usesSharedPool(spec, pools) {
-		required = a.requireFreshScans(spec, pools)
-	}
-	fresh := freshness{}
+	required, fresh := a.initialFreshness(required, spec, pools)
 	var p *resourcePlan
 	for range maxRounds {
 		p = a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, required), completed)
@@ -77,7 +71,7 @@ func (a *Agent) reconcile(
 		progressTimer := a.reportIfSlow(it, generation, p.report(progressWorking, nil))
 		err := a.execute(ctx, spec.Name, p, func() bool { return a.isOutdated(it, generation) })
 		progressTimer.Stop()
-		required, fresh = a.freshnessAfter(p, required, fresh, spec, pools)
+		required, fresh = a.freshnessAfter(p, required, spec, pools)
 		a.raiseFreshness(it, required)
 		if err != nil {
 			it.noteShortage(err)
@@ -92,6 +86,23 @@ func (a *Agent) reconcile(
 		Fix("Inspect the devices manually. The satellite keeps retrying."))
 }
 
+// initialFreshness is like freshnessAfter, for the first round of a pass.
+func (a *Agent) initialFreshness(
+	required freshness, spec link.Resource, pools map[string]link.Pool,
+) (freshness, freshness) {
+	switch {
+	case spec.Delete && slices.ContainsFunc(a.scannersOf(spec, pools), (*scanner).needsScan):
+		// The scan that is due anyway also serves as the fresh scan before destruction.
+		all := a.requireFreshScans(spec, pools)
+		return all, all
+	case usesSharedPool(spec, pools):
+		return a.requireFreshScans(spec, pools), nil
+	case required == nil:
+		return freshness{}, nil
+	}
+	return required, nil
+}
+
 // usesSharedPool reports whether other nodes can create and grow volumes in one of the resource's pools.
 // Earlier scans of such a pool are not reliable.
 func usesSharedPool(spec link.Resource, pools map[string]link.Pool) bool {
@@ -102,9 +113,9 @@ func usesSharedPool(spec link.Resource, pools map[string]link.Pool) bool {
 
 // freshnessAfter returns the scans that are required after a plan has run. Normally, only the layers that the
 // plan touched are scanned again. After a destructive step or a storage step, everything is scanned again,
-// because such a step may have changed anything.
+// because such a step may have changed anything. Only then is the second result set, which allows destruction.
 func (a *Agent) freshnessAfter(
-	p *resourcePlan, required, fresh freshness, spec link.Resource, pools map[string]link.Pool,
+	p *resourcePlan, required freshness, spec link.Resource, pools map[string]link.Pool,
 ) (freshness, freshness) {
 	touched := map[v1.LayerType]bool{}
 	for _, s := range p.steps {
@@ -120,7 +131,7 @@ func (a *Agent) freshnessAfter(
 			required[l.scanner] = l.invalidate()
 		}
 	}
-	return required, fresh
+	return required, nil
 }
 
 // progressDelay is how long steps may run before they are reported as in progress. Most finish sooner and

@@ -106,6 +106,13 @@ func (s *scanner) latest() *scan {
 	return cmp.Or(s.last, &scan{})
 }
 
+// needsScan reports whether the pools have changed since the last scan.
+func (s *scanner) needsScan() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.last != nil && s.last.generation < s.poolsGeneration
+}
+
 // observe returns a scan whose generation is at least atLeast.
 func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 	for {

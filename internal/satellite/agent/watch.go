@@ -93,7 +93,7 @@ func (batch *eventBatch) flush() {
 			a.enqueueAfter(name, it, pause)
 			continue
 		}
-		a.enqueue(name, it)
+		a.enqueueForEvent(name, it)
 	}
 }
 
