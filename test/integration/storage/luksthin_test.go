@@ -180,9 +180,9 @@ func TestEncryptedReplicaIsSyncedAfterAControllerRestart(t *testing.T) {
 		c.create("n1", "n2", "n3")
 		c.StopController()
 		c.StartController()
-		time.Sleep(time.Minute) // simulated time
+		time.Sleep(time.Minute)                              // simulated time
 		c.Call("PATCH", "/v1/encryption/passphrase", "hush") // reports the fault of n3
-		time.Sleep(time.Second) // simulated time
+		time.Sleep(time.Second)                              // simulated time
 		c.Node("n3").Machine.SetFaults(simhost.NoFaults{})
 		c.expectSynced("n3")
 	})
