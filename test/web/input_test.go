@@ -26,7 +26,7 @@ func wantNoText(t *testing.T, page, text string) {
 func wantRefusal(t *testing.T, s *fixture.Fixture, path string, body any, text string) {
 	t.Helper()
 	data, _ := json.Marshal(body)
-	r, got := httptest.NewRequest("POST", path, bytes.NewReader(data)), httptest.NewRecorder()
+	r, got := httptest.NewRequest(http.MethodPost, path, bytes.NewReader(data)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
 	s.Controller().API().ServeHTTP(got, r)
 	if got.Code < http.StatusBadRequest {
