@@ -75,10 +75,7 @@ func deleteSnapshots(
 	}
 	reply, err := ch.request(ctx, c, api, c.Opts(client.Wait(true))...)
 	if err != nil || c.Globals.DryRun || c.Globals.Curl {
-		if err = c.ShowChange(reply, err); err == nil && c.Globals.DryRun && !c.Globals.MachineReadable {
-			c.Printf("Would then delete '%s'.\n", v.Name)
-		}
-		return false, err
+		return false, c.ShowChange(reply, err)
 	}
 	if err := c.ShowProblems(reply.RCs); err != nil {
 		return false, err

@@ -76,7 +76,7 @@ func preparedChange(r *route.Request, tx *model.Tx) (*model.Tx, error) {
 		return nil, nil
 	}
 	trial := tx.Trial()
-	if err := r.Route.Prepares(trial, r); err != nil {
+	if _, err := r.Route.Prepares(trial, r); err != nil {
 		return nil, err
 	}
 	return trial, ValidateChange(trial)

@@ -43,7 +43,24 @@ func (s *Service) plan(ctx context.Context, r *route.Request, write route.WriteF
 	plan.Changes = dryrun.Changes(tx)
 	plan.Redundancy = dryrun.Redundancy(tx)
 	plan.Nodes = s.nodePlans(ctx, tx, snapshots...)
-	return plan, nil
+	if r.Route.Prepares != nil {
+		err = s.addPreparedChange(&plan, r)
+	}
+	return plan, err
+}
+
+// addPreparedChange adds the consequences of route.Spec.Prepares, because the user confirms both changes at once.
+func (s *Service) addPreparedChange(plan *v1.Plan, r *route.Request) error {
+	var rcs []v1.ApiCallRc
+	tx, err := s.Engine.Preview(r.Actor, func(tx *model.Tx) (err error) {
+		rcs, err = r.Route.Prepares(tx, r)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	plan.Messages, plan.Redundancy = slices.Concat(plan.Messages, rcs, tx.Notes()), dryrun.Redundancy(tx)
+	return nil
 }
 
 // simulateEffect takes the step that follows the effect of an operation, as if its snapshots had been taken. It

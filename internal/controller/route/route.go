@@ -62,8 +62,8 @@ type Spec struct {
 	// request waits that long for it to end.
 	ShouldDelay func(w *model.World, r *Request) bool
 	// Prepares, if set, makes the change that the requester intends next. That change is not committed, but the request
-	// is refused if that change would be.
-	Prepares func(tx *model.Tx, r *Request) error
+	// is refused if that change would be, and a plan includes its messages and its effect on redundancy.
+	Prepares WriteFunc
 	// WrapSuccess, if set, builds the response body of a successful request.
 	WrapSuccess func(r *Request, rcs []v1.ApiCallRc) any
 	// WrapError, if set, builds the response body of a failed request.

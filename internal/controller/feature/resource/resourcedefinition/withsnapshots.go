@@ -62,10 +62,9 @@ func refuseDeletion(d *model.Definition, code v1.Code) *apierror.Error {
 }
 
 // removeWithoutSnapshots deletes a resource as if the nodes had finished what prepareDeletion has requested.
-func removeWithoutSnapshots(tx *model.Tx, r *route.Request) error {
+func removeWithoutSnapshots(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	for _, s := range slices.Collect(tx.UserSnapshots(r.Param("resource"))) {
 		tx.DeleteSnapshot(s.Definition, s.Name)
 	}
-	_, err := Remove(tx, r.Param("resource"))
-	return err
+	return Remove(tx, r.Param("resource"))
 }
