@@ -81,3 +81,12 @@ func TestDeleteSaysThatOnlyTheSnapshotsAreGone(t *testing.T) {
 		t.Errorf("exit code %d; output:\n%s", code, out)
 	}
 }
+
+func TestShowHasTheMountProblem(t *testing.T) {
+	_, out := runWith(t, func(*http.Request) string {
+		return `{"name": "db", "replicas": [{"node": "a", "mount_problem": "Permission denied"}]}`
+	}, "volume show db")
+	if !strings.Contains(out, "Permission denied (on a)") {
+		t.Errorf("output:\n%s", out)
+	}
+}

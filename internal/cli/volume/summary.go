@@ -78,6 +78,9 @@ func showVolume(c *cli.Call, v v1.VolumeSummary) error {
 	}
 	t := c.Table().Columns("Node", "StoragePool", "State", "Device")
 	for _, r := range sortedReplicas(v) {
+		if r.MountProblem != "" {
+			c.Printf("%-13s%s (on %s)\n", "Mount:", c.Paint(r.MountProblem, table.Yellow), r.Node)
+		}
 		t.TextRow(r.Node, r.StoragePool, r.State, strings.Join(r.Devices, "\n"))
 	}
 	return t.Render(c.Env.Out)

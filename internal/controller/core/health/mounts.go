@@ -1,14 +1,23 @@
 package health
 
 import (
+	"slices"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
+func (m member) hasMountProblem() bool {
+	return m.online && m.status != nil && m.status.MountProblem != ""
+}
+
+// HasMountProblem reports whether a node cannot mount the resource, or grow its file system.
+func (h Health) HasMountProblem() bool { return slices.ContainsFunc(h.members, member.hasMountProblem) }
+
 // checkMounts reports the mounts that nodes cannot keep. Applications would write to the directory beneath.
 func (f *Collector) checkMounts(d *model.Definition, h Health) {
 	for _, m := range h.members {
-		if !m.online || m.status == nil || m.status.MountProblem == "" {
+		if !m.hasMountProblem() {
 			continue
 		}
 		f.Add("mount "+m.Node+" "+d.Name, d.Name, func() v1.Alert {

@@ -44,6 +44,9 @@ func volumeLabel(d *model.Definition, h health.Health) Label {
 		return Label{ToneUnknown, "none", "Not placed"}
 	case v1.VolumeHealthy: // returned below
 	}
+	if h.HasMountProblem() {
+		return Label{ToneAttention, "attention", "Mount problem"}
+	}
 	return Label{ToneHealthy, "good", "Healthy"}
 }
 
