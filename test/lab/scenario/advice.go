@@ -5,14 +5,12 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-
-	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
 // outputOf returns the output of a command whose exit code reflects the health of the cluster, ignoring that
 // code.
 func (c cluster) outputOf(ctx context.Context, args ...string) string {
-	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient, "--no-color"}, args...)...)
+	out, err := c.client(ctx, append([]string{"--no-color"}, args...)...)
 	if err != nil && out == "" {
 		return err.Error()
 	}

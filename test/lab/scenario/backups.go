@@ -75,7 +75,7 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 		"dd if=/dev/urandom of=/mnt/before bs=1M count=40 conv=fsync status=none; sync; sha256sum </mnt/before")
 
 	c.runCLI(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "1024")
-	c.runCLI(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
+	c.runCLI(ctx, t, "backup", "create", "store", "vol", "--node", "n3", "--no-wait")
 	c.await(ctx, t, "an uploaded part in the bucket", func() (bool, string) {
 		out := mustShell(ctx, t, l.Node(1), "find /srv/s3 -type f -size +4M")
 		return out != "", out + c.runCLI(ctx, t, "--no-color", "backup", "list", "store")

@@ -56,10 +56,19 @@ func (c cluster) startDaemons(ctx context.Context, t *testing.T) {
 	noError(t, c.lab.StartController(ctx))
 }
 
+// client runs the CLI on node 1. It returns what a user would see, with warnings and errors, or else only the JSON.
+func (c cluster) client(ctx context.Context, args ...string) (string, error) {
+	argv := append([]string{vm.BinaryClient}, args...)
+	if !slices.Contains(args, "-m") {
+		argv = append([]string{"sh", "-c", `exec "$@" 2>&1`, "sh"}, argv...)
+	}
+	return c.lab.Node(1).Run(ctx, argv...)
+}
+
 // runCLI runs the CLI on node 1 and fails the test if the command fails.
 func (c cluster) runCLI(ctx context.Context, t *testing.T, args ...string) string {
 	t.Helper()
-	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient}, args...)...)
+	out, err := c.client(ctx, args...)
 	if err != nil {
 		t.Fatalf("%v\n%s\ncontroller's log:\n%s", err, out, c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 20))
 	}
@@ -138,7 +147,7 @@ func (c cluster) awaitVolumes(ctx context.Context, t *testing.T, want map[string
 // diagnostics returns the cluster's status, logs and processes, for use in a failure message.
 func (c cluster) diagnostics(ctx context.Context) string {
 	var b strings.Builder
-	for _, args := range [][]string{{"node", "list"}, {"volume", "list"}, {"--no-color", "doctor"}} {
+	for _, args := range [][]string{{"node", "list"}, {"resource", "list-volumes"}, {"--no-color", "doctor"}} {
 		out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient}, args...)...)
 		fmt.Fprintf(&b, "%s: %v\n%s\n", strings.Join(args, " "), err, out)
 	}

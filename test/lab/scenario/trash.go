@@ -37,7 +37,7 @@ func trashAndExtension(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}
 		overwrite(ctx, t, one, c.device(ctx, t, one, name))
 		c.runCLI(ctx, t, "resource-definition", "delete", name)
-		c.runCLI(ctx, t, "trash", "purge", name)
+		c.runCLI(ctx, t, "trash", "purge", "--yes", name)
 	}
 	c.awaitVolumes(ctx, t, nil)
 
@@ -56,7 +56,7 @@ func (c cluster) emptyTrash(ctx context.Context, t *testing.T) {
 	// A controller that is still starting lists nothing; the caller's check then fails or repeats this.
 	out, _ := c.lab.Node(1).Run(ctx, vm.BinaryClient, "-m", "trash", "list")
 	for _, id := range regexp.MustCompile(`"id": *"([^"]+)"`).FindAllStringSubmatch(out, -1) {
-		c.runCLI(ctx, t, "trash", "purge", id[1])
+		c.runCLI(ctx, t, "trash", "purge", "--yes", id[1])
 	}
 }
 

@@ -49,7 +49,7 @@ func volumeAddedWhileIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 		"setsid sleep infinity <>"+c.device(ctx, t, user, "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
 	noError(t, l.Partition(ctx, 2, 3))
 	c.await(ctx, t, "the connection reported as lost by both nodes", func() (bool, string) {
-		out := c.runCLI(ctx, t, "--no-color", "volume", "list")
+		out := c.runCLI(ctx, t, "--no-color", "resource", "list-volumes")
 		return strings.Contains(out, "n2: Off") && strings.Contains(out, "n3: Off"), out
 	})
 	add := func() (string, error) {

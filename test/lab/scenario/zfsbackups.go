@@ -45,7 +45,7 @@ for meta in data_*.meta; do sed 's/,"holdfast":.*/}/; s/"data/"them/g' $meta >${
 		c.runCLI(ctx, t, "backup", "restore", "store", l.Node(2).Name(), "of"+from, "--resource", from,
 			"--storpool-rename", "thick=thin")
 		c.await(ctx, t, "the restored volume", func() (bool, string) {
-			out := c.runCLI(ctx, t, "--no-color", "volume", "list", "-r", "of"+from)
+			out := c.runCLI(ctx, t, "--no-color", "resource", "list-volumes", "-r", "of"+from)
 			return strings.Contains(out, "/dev/zvol"), out
 		})
 		if got := zvolSum(ctx, t, l.Node(2), "slim/of"+from+"_00000"); got != want {
