@@ -200,3 +200,19 @@ func TestEncryptedReplicasOutliveTheirWinner(t *testing.T) {
 		c.ExpectReads("precious", "n2", "n3")
 	})
 }
+
+func TestOfflineNodeDoesNotBecomeTheWinner(t *testing.T) {
+	runThin(t, "", func(c thinFixture) {
+		c.PowerOff("n1")
+		c.create("n1", "n2", "n3")
+		time.Sleep(time.Minute) // simulated time
+		if states := c.DiskStates("web"); states["n2"] != "UpToDate" || states["n3"] != "UpToDate" {
+			c.t.Errorf("the disks are %v", states)
+		}
+		c.WriteData("n2", "precious")
+		c.Network.HoldResync(false)
+		c.PowerOn("n1")
+		c.AwaitDisks("web", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
+		c.ExpectReads("precious", "n1")
+	})
+}

@@ -124,6 +124,9 @@ func createMany(tx *model.Tx, r *route.Request, body *[]v1.ResourceCreate) ([]v1
 		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no resource.").
 			Because("the body is an empty list").Fix(`Send [{"resource":{"node_name":"…"}}].`)
 	}
+	if len(replica.Replicas(tx.World, r.Param("resource"))) == 0 {
+		in = onlineFirst(tx.World, in)
+	}
 	var out []v1.ApiCallRc
 	for _, c := range in {
 		node := ""
@@ -137,6 +140,20 @@ func createMany(tx *model.Tx, r *route.Request, body *[]v1.ResourceCreate) ([]v1
 		out = append(out, rcs...)
 	}
 	return out, nil
+}
+
+// onlineFirst moves the replicas on offline nodes to the end. The first disk of a new volume provides its initial data,
+// for which the others may have to wait.
+func onlineFirst(w *model.World, in []v1.ResourceCreate) []v1.ResourceCreate {
+	var online, others []v1.ResourceCreate
+	for _, c := range in {
+		if c.Resource != nil && w.Online(c.Resource.NodeName) {
+			online = append(online, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return append(online, others...)
 }
 
 func createOne(tx *model.Tx, r *route.Request, in *v1.ResourceCreate) ([]v1.ApiCallRc, error) {
