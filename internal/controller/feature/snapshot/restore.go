@@ -5,10 +5,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // restoreVolumes creates the volume definitions of a snapshot in another resource definition.
@@ -53,7 +55,11 @@ func findSourceAndTarget(
 			Because("field 'to_resource' is missing").Fix("Specify a resource definition without resources.")
 	}
 	if source, _ := tx.Definitions.Get(s.Definition); in.CreateDefinition {
-		spec := definition.Spec{Name: in.ToResource, Group: source.Group, ReplicaCount: source.ReplicaCount}
+		// As for a clone. Otherwise, the same data would be replicated without TLS, for example.
+		props := restoring.CopyableProps(prop.ResourceDefinition, source.Props)
+		delete(props, replica.KeyQuorumSetBy)
+		spec := definition.Spec{Name: in.ToResource, Group: source.Group, Props: props,
+			ReplicaCount: source.ReplicaCount}
 		to, _, err := definition.Create(tx, spec)
 		return s, to, err
 	}
