@@ -113,7 +113,11 @@ func (c cluster) checkLocked(ctx context.Context, t *testing.T) {
 // thinLUKS creates an empty encrypted volume. It must stay thin, and read the same on all replicas, also on one that
 // is added later.
 func thinLUKS(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c := bringUp(ctx, t, l)
+	c := cluster{lab: l}
+	// Zeroing is LVM's default. Without it, unwritten parts of a chunk differ between the nodes.
+	shellOnAll(ctx, t, l, thinPool+"lvchange -qq --zero y vg/pool")
+	c.startDaemons(ctx, t)
+	c.register(ctx, t)
 	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", "correct horse battery")
 	c.defineResource(ctx, t, "vol", "200M", "drbd,luks,storage")
 	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
