@@ -82,7 +82,7 @@ func (s *Service) commit(ctx context.Context, r *route.Request, write route.Writ
 	defer cancel()
 	var rcs []v1.ApiCallRc
 	var applied route.Request
-	var satellitesConnecting atomic.Bool
+	var failedOn atomic.Pointer[model.World]
 	var follower *runtime.Follower
 	defer func() { follower.Stop() }()
 	change := func(tx *model.Tx) error {
@@ -97,7 +97,7 @@ func (s *Service) commit(ctx context.Context, r *route.Request, write route.Writ
 		attempt.Placements = nil
 		applied = attempt
 		if err != nil {
-			satellitesConnecting.Store(failedWhileConnecting(tx.Base(), err))
+			failedOn.Store(tx.Base())
 			return err
 		}
 		if follower.Stop(); attempt.Operation != "" {
@@ -108,8 +108,13 @@ func (s *Service) commit(ctx context.Context, r *route.Request, write route.Writ
 	}
 	apply := func() (engine.Outcome, error) { return s.apply(ctx, r, change) }
 	out, err := s.Trash.CommitVacating(ctx, r, change, apply)
-	if err != nil && satellitesConnecting.Load() {
+	if w := failedOn.Load(); w != nil && failedWhileConnecting(w, err) {
 		s.awaitConnected(limited)
+		out, err = apply()
+	}
+	allocating, stopWaiting := context.WithTimeout(limited, allocationTimeout)
+	defer stopWaiting()
+	for s.awaitAllocation(allocating, failedOn.Load(), err) {
 		out, err = apply()
 	}
 	if err != nil && s.awaitDeviceClosed(ctx, err) {

@@ -115,6 +115,16 @@ func (w *poolResolver) inputs(u model.PoolEntry) poolInputs {
 	return poolInputs{PoolEntry: u, def: w.definition(u.Pool.Name), node: w.nodeOf(u.Pool.Node), cluster: w.cluster}
 }
 
+// PendingKiB returns the size of the volumes in thick pools that their online nodes have not reported yet.
+func PendingKiB(w *model.World) (kib int64) {
+	for p := range w.Pools.All {
+		if r := w.PoolReservation(p.Node, p.Name); !isThin(p) && !p.Diskless() && w.Online(p.Node) {
+			kib += max(0, r.ReservedKiB-r.PresentKiB)
+		}
+	}
+	return kib
+}
+
 func isThin(p *model.Pool) bool {
 	return capability.Of(p.Kind).Traits&(capability.Thin|capability.Diskless) == capability.Thin
 }

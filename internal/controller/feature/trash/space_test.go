@@ -188,6 +188,7 @@ func TestThickPoolsOfferTheSpaceOfTheTrash(t *testing.T) {
 				wg.Go(func() { c.spawn("shop", fmt.Sprint("new", i), 10) })
 			}
 			wg.Wait()
+			time.Sleep(time.Second) // simulated time; a pool may be reported after its last new volume
 			c.expectRestorable("old3")
 			if free, _ := c.space(); free > 10 {
 				c.t.Errorf("%s: %d GiB are free, so a volume has no reservation", kind, free)
