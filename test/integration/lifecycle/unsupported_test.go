@@ -154,6 +154,7 @@ func TestPlacementAvoidsNodesWithoutTLS(t *testing.T) {
 
 func TestOldModuleWithoutTLS(t *testing.T) {
 	runOnTools(t, []string{newUtils, newUtils}, func(_ *testing.T, c *clustertest.Cluster) {
+		synctest.Wait()
 		c.Node("n2").DRBD.Kernel = "9.1.23"
 		installUtils(c, newUtils, "n2")
 		spawnData(c, "two")

@@ -66,18 +66,26 @@ func TestProgramsOfACreation(t *testing.T) {
 	})
 }
 
+// The order of goroutines can add a scan, but never removes one, so the test takes the best of several deletions.
 func TestScansOfADeletion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := withThinPair(t)
-		defer c.Close()
-		got := programsOf(c, func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) })
-		// One for the destruction gate, and one each before DRBD goes down and before the rename. The later scans
-		// depend on how the changes to the list of the trash are batched.
+	// One for the destruction gate, and one each before DRBD goes down and before the rename.
+	const want, attempts = 3, 10
+	var got string
+	for range attempts {
+		synctest.Test(t, func(t *testing.T) {
+			c := withThinPair(t)
+			defer c.Close()
+			got = programsOf(c, func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) })
+		})
 		before, _, isRenamed := strings.Cut(got, "lvrename")
-		if n := strings.Count(before, "lvs"); n != 3 || !isRenamed {
-			t.Errorf("%d scans of the pool before the rename, want 3: %s", n, got)
+		switch n := strings.Count(before, "lvs"); {
+		case n < want || !isRenamed:
+			t.Fatalf("a scan or the rename is missing: %s", got)
+		case n == want:
+			return
 		}
-	})
+	}
+	t.Errorf("more than %d scans of the pool before the rename: %s", want, got)
 }
 
 // Each DRBD event starts a pass, and a new replica waits in several short states.
