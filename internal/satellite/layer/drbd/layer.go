@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
@@ -19,9 +21,10 @@ const metaSuffix = ".meta"
 // Layer is the DRBD layer of a node. It observes the node with the DRBD tools and plans with the Plan
 // function of this package.
 type Layer struct {
-	// hostMu guards host. It is held while commands run, which must not delay the event stream.
-	hostMu sync.Mutex
-	host   hostInfo
+	// hostLock guards host. It is held while commands run, which must not delay the event stream, nor a caller whose
+	// context has ended.
+	hostLock *semaphore.Weighted
+	host     hostInfo
 
 	mu          sync.Mutex
 	failedDisks diskFailures
@@ -65,7 +68,7 @@ func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
 		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
 		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{},
-		resyncEnds: newResyncEnds()}
+		resyncEnds: newResyncEnds(), hostLock: semaphore.NewWeighted(1)}
 }
 
 // Kind returns v1.LayerTypeDrbd.

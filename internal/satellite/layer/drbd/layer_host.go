@@ -47,8 +47,10 @@ func isNotInstalled(err error) bool {
 // Support checks whether the node can run DRBD resources. If necessary, it loads the kernel module and
 // creates the directory for resource files.
 func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
-	l.hostMu.Lock()
-	defer l.hostMu.Unlock()
+	if err := l.hostLock.Acquire(ctx, 1); err != nil {
+		return layer.Support{Reasons: []string{err.Error()}}
+	}
+	defer l.hostLock.Release(1)
 	var out layer.Support
 	for _, name := range []string{"drbdadm", "drbdsetup", "drbdmeta"} {
 		_, err := h.Run(ctx, hostio.Command(name, "--version"))
@@ -87,8 +89,10 @@ func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 
 // loadHostInfo returns the cached facts about the node, after collecting any that are missing.
 func (l *Layer) loadHostInfo(ctx context.Context, h hostio.Host) (hostInfo, error) {
-	l.hostMu.Lock()
-	defer l.hostMu.Unlock()
+	if err := l.hostLock.Acquire(ctx, 1); err != nil {
+		return hostInfo{}, err
+	}
+	defer l.hostLock.Release(1)
 	err := l.host.refresh(ctx, h, false)
 	return l.host, err
 }
