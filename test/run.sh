@@ -94,17 +94,17 @@ all_stages() {
 	local stage
 	results=$(mktemp -d)
 	trap 'rm -rf "$results"' EXIT
-	# The linter uses the time in which the first stages wait. Without env, it would ignore Ctrl-C.
-	run_stage lint env --default-signal=INT nice -n 19 >"$results/lint" 2>&1 &
+	# The linter and the simulation use the time in which other stages wait. Neither depends on the clock. Without env,
+	# they would ignore Ctrl-C.
+	for stage in lint sim; do
+		run_stage "$stage" env --default-signal=INT nice -n 19 >"$results/$stage" 2>&1
+	done &
 	for stage in "${full_stages[@]}"; do
-		if [ "$stage" = lint ]; then
-			wait
-			cat "$results/lint"
-		else
-			run_stage "$stage"
-		fi
+		[[ $stage =~ ^(lint|sim)$ ]] || run_stage "$stage"
 	done
-	printf '\n%s\n%13d s  total, with the linter in the background\n' "$(<"$results/summary")" $SECONDS
+	wait
+	cat "$results/lint" "$results/sim"
+	printf '\n%s\n%13d s  total, with the linter and the simulation in the background\n' "$(<"$results/summary")" $SECONDS
 	[ "$(grep -c ^passed "$results/summary")" = ${#full_stages[@]} ]
 }
 
