@@ -23,7 +23,8 @@ case "\$*" in
 esac
 exec $tool.real "\$@"
 END
-chmod 755 $tool`
+chmod 755 $tool
+sync # the power is cut soon`
 
 // findKey searches arguments, logs and state directories, including the controller's database, for the volume
 // key and the master passphrase.
