@@ -211,6 +211,8 @@ const (
 	sourceFull
 	targetBitmap
 	targetFull
+	sourceDay0
+	targetDay0
 	splitBrain
 	unrelated
 )
@@ -257,6 +259,10 @@ func compareMD(x, y *drbdMD, a, b int) syncDecision {
 		return sourceBitmap
 	case yBitmap == xCurrent:
 		return targetBitmap
+	case x.offersDay0(yCurrent):
+		return sourceDay0
+	case y.offersDay0(xCurrent):
+		return targetDay0
 	case isAncestor(yCurrent, x):
 		return sourceFull
 	case isAncestor(xCurrent, y):

@@ -310,6 +310,10 @@ func (l *drbdLink) negotiate(o *drbdLink, nr int) {
 		l.connectSameGeneration(o, nr)
 	case sourceBitmap, sourceFull:
 		l.startSync(o, nr, c == sourceFull)
+	case sourceDay0:
+		l.startDay0Sync(o, nr)
+	case targetDay0:
+		o.startDay0Sync(l, nr)
 	case targetBitmap, targetFull:
 		o.startSync(l, nr, c == targetFull)
 	default:
@@ -464,6 +468,7 @@ func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		v.md.setOutOfSync(noPeer, key)
 		if key != keyDRBD && from.Get(key) != to.Get(key) {
 			to.Set(key, from.Get(key))
 		}
@@ -509,7 +514,7 @@ func (l *drbdLink) offerResync(o *drbdLink, nr int) {
 		return
 	}
 	switch compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID) {
-	case sourceBitmap, sourceFull, targetBitmap, targetFull:
+	case sourceBitmap, sourceFull, sourceDay0, targetBitmap, targetFull, targetDay0:
 		l.negotiate(o, nr)
 	}
 }

@@ -42,6 +42,8 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 		return fail(20, "open(%s) failed: Device or resource busy", o.args[2])
 	case command == "create-md":
 		return d.createMD(c, o, dev, md, internal)
+	case command == "restore-md":
+		return d.restoreMD(c, o, dev)
 	case md == nil:
 		return fail(1, "No valid meta data found")
 	}
@@ -112,8 +114,9 @@ func (d *DRBD) dumpMD(c hostio.Cmd, dev *Device, md *drbdMD, internal bool) host
 	return res
 }
 
-func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, internal bool) hostio.Result {
-	md := &drbdMD{
+// newMD returns unused metadata with the default layout.
+func newMD(dev *Device) *drbdMD {
+	return &drbdMD{
 		NodeID:        -1,
 		ALStripes:     1,
 		ALStripeKiB:   32,
@@ -127,6 +130,10 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 		SeenDiskful:   map[int]bool{},
 		KnownNodes:    map[int]bool{},
 	}
+}
+
+func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, internal bool) hostio.Result {
+	md := newMD(dev)
 	for name, to := range map[string]*int{"al-stripes": &md.ALStripes, "al-stripe-size-kB": &md.ALStripeKiB} {
 		if v, given := o.values[name]; given {
 			*to, _ = strconv.Atoi(v)

@@ -147,6 +147,9 @@ type DRBDVolume struct {
 	// replicas that skip the initial sync. Random is the current UUID of the winner.
 	Day0   string `json:"day0,omitempty"`
 	Random string `json:"random,omitempty"`
+	// Day0Bitmap has the new metadata track all blocks that may differ from zero, for the sync of later disks. With the
+	// Start "full", the disk is empty and all its sources have such a bitmap, so it receives only those blocks.
+	Day0Bitmap bool `json:"day0_bitmap,omitempty"`
 	// KeepsData reports that the new device already contains data that must be preserved.
 	KeepsData bool `json:"keeps_data,omitempty"`
 	// OldMetadata is the range of such a device that held DRBD's metadata when the volume was smaller. It is zeroed

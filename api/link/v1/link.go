@@ -79,6 +79,8 @@ type Welcome struct {
 	CanCopy bool `json:"can_copy,omitempty"`
 	// CanRotate reports that the satellite supports Claim.Endorsements.
 	CanRotate bool `json:"can_rotate,omitempty"`
+	// CanTrackWrites reports that the satellite supports DRBDVolume.Day0Bitmap.
+	CanTrackWrites bool `json:"can_track_writes,omitempty"`
 	// Stamp is the Stamp of the last set that the satellite has accepted, even before a restart.
 	Stamp string `json:"stamp,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.

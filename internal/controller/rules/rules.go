@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
@@ -35,6 +36,7 @@ func All() []engine.Rule {
 		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
+		forEach("review day-0 bitmaps", affectedLiveDRBDDefinitions, drbdalloc.ReviewDay0Bitmaps),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),

@@ -158,6 +158,9 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 		have = &adopted
 	}
 	device := w.layerDevice(pd, pool, have, len(steps) > 0)
+	if differ, ok := prov.(provider.Differ); ok && device.Present && device.Thin && w.a.cfg.Disks != nil {
+		device.Blocks = storageBlocks{agent: w.a, differ: differ, pool: pool, device: have}
+	}
 	if device.Thin && pd.suffix == "" && state.Space.TotalKiB > 0 {
 		if w.thinSpace == nil {
 			w.thinSpace = map[int]layer.ThinSpace{}

@@ -149,6 +149,16 @@ type Device struct {
 	// Planned reports that the device will exist, and be empty, once the steps of the lower layers have run.
 	// Its path may not be known yet. It is only set in plans that are shown to a user.
 	Planned bool
+	// Blocks is nil unless the device is storage that can list its allocated blocks.
+	Blocks Blocks
+}
+
+// Blocks gives direct access to a storage device.
+type Blocks interface {
+	// Allocated returns, in order, the ranges that may hold data.
+	Allocated(ctx context.Context) ([]hostio.Extent, error)
+	// OpenForWriting opens the device.
+	OpenForWriting(ctx context.Context) (hostio.Disk, error)
 }
 
 // ThinSpace is the space of a volume's thin pool, and the part of the volume that is not allocated yet.

@@ -11,14 +11,14 @@ import (
 
 // ErrMalformedStep is returned for a step that does not specify exactly one action. It indicates a bug in the
 // provider that planned the step.
-var ErrMalformedStep = errors.New("step must specify exactly one of: a command, a file to write, a file to remove")
+var ErrMalformedStep = errors.New("step must specify exactly one action")
 
 // Execute runs one step. If a command exits with a code that is neither 0 nor listed in OKExitCodes, Execute
 // returns a *hostio.ExitError. After any other error the outcome of the step is unknown, and the caller must
 // scan again before it continues.
 func Execute(ctx context.Context, h hostio.Host, s Step) error {
 	actions := 0
-	for _, set := range []bool{s.Cmd != nil, s.Write != nil, s.Remove != ""} {
+	for _, set := range []bool{s.Cmd != nil, s.Write != nil, s.Remove != "", s.Func != nil} {
 		if set {
 			actions++
 		}
@@ -37,6 +37,10 @@ func Execute(ctx context.Context, h hostio.Host, s Step) error {
 	case s.Write != nil:
 		if err := h.WriteFile(ctx, *s.Write); err != nil {
 			return fmt.Errorf("%s: write %s: %w", s.Why, s.Write.Path, err)
+		}
+	case s.Func != nil:
+		if err := s.Func(ctx, h); err != nil {
+			return fmt.Errorf("%s: %w", s.Why, err)
 		}
 	default:
 		if err := h.Remove(ctx, s.Remove); err != nil {
@@ -65,6 +69,8 @@ func (s Step) String() string {
 		return s.Cmd.String()
 	case s.Write != nil:
 		return fmt.Sprintf("write %s (%d bytes)", s.Write.Path, len(s.Write.Data))
+	case s.Func != nil:
+		return "(done by the satellite)"
 	}
 	return "remove " + s.Remove
 }

@@ -189,11 +189,13 @@ const (
 	EffectDetach  Effect = "detach"
 )
 
-// Step is one idempotent change to the node. Exactly one of Cmd, Write and Remove must be set.
+// Step is one idempotent change to the node. Exactly one of Cmd, Write, Remove and Func must be set.
 type Step struct {
 	Cmd    *hostio.Cmd
 	Write  *hostio.File
 	Remove string
+	// Func makes a change that no tool can make.
+	Func func(context.Context, hostio.Host) error `json:"-"`
 	// Precondition is checked immediately before the step, for state that may have changed since the
 	// scan. An error prevents the step. It may be nil.
 	Precondition func(context.Context, hostio.Host) error

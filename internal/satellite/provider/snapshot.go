@@ -70,7 +70,7 @@ type Differ interface {
 	Shipper
 	// Differences returns, in order, the ranges in which snap may differ from the earlier snapshot base. If
 	// base is nil, it returns the ranges that may hold data. An error only means that the caller must read
-	// the entire snapshot. Calls for the same pool must not run concurrently.
+	// the entire snapshot.
 	Differences(ctx context.Context, h hostio.Host, pool Pool, snap, base *ObservedDevice) ([]hostio.Extent, error)
 }
 

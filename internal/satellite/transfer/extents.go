@@ -12,9 +12,7 @@ import (
 // snapshot, the ranges that may differ from it. If the storage provides neither, the entire snapshot is read.
 func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]shipping.Extent, error) {
 	if differ, ok := snap.Shipper.(provider.Differ); ok {
-		t.m.metadataMu.Lock()
 		got, err := differ.Differences(ctx, t.m.cfg.Host, snap.Pool, snap.Observed, base.Observed)
-		t.m.metadataMu.Unlock()
 		if err == nil {
 			return clipExtents(got, snap.disk.Size()), nil
 		}

@@ -59,8 +59,6 @@ type Manager struct {
 	lease *time.Timer
 	// limiter limits the combined bandwidth of all transfers.
 	limiter BandwidthLimiter
-	// metadataMu is held while a thin pool's metadata is read.
-	metadataMu sync.Mutex
 	// readers counts the transfers and copies that have a snapshot device open, by path. It is guarded by mu.
 	readers map[string]int
 	// swept is true once the progress files of earlier runs have been cleaned up.

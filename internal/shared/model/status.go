@@ -86,6 +86,8 @@ type HostInfo struct {
 	CanCopy bool
 	// CanRotate is set if the satellite can move to a new CA.
 	CanRotate bool
+	// CanTrackWrites is set if the satellite can create day-0 bitmaps.
+	CanTrackWrites bool
 	// Plaintext is set if the connection to the satellite does not use TLS.
 	Plaintext bool
 	// LayerSet and ProviderSet contain Layers and Providers as sets for fast lookups.

@@ -126,6 +126,8 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "layers/adopt-from-linstor", Nodes: 2, Binaries: true, Run: adoptLayers},
 		{Name: "layers/filesystem-qos", Modules: drbd, Binaries: true, Run: fileSystemAndLimits},
 		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
+		{Name: "replicated/day0-sync", Nodes: 2, Modules: drbd, Binaries: true, Run: day0Sync},
+		{Name: "replicated/day0-sync-faults", Nodes: 3, Modules: drbd, Binaries: true, Run: day0SyncFaults},
 		{Name: "replicated/thin-replica-added", Nodes: 2, Modules: drbd, Binaries: true, Run: thinReplicaAdded},
 		{Name: "bench/stall-after-power-loss", Modules: drbd, Binaries: true, Run: stallAfterPowerLoss},
 		{Name: "bench/fio-against-stock", Nodes: 2, Modules: drbd, Binaries: true, Run: fioAgainstStock},

@@ -233,6 +233,7 @@ func drbdVolume(
 	}
 	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.DeletionCount)
 	out.KeepsData, out.Initialize = v.From != nil, initializeMode(w, r, v)
+	out.Day0Bitmap = v.Day0Bitmap
 	if v.From != nil {
 		out.OldMetadata = v.From.OldMetadata
 	}
@@ -347,6 +348,12 @@ func startMode(vd model.VolumeDefinition, r *model.Resource, v model.Volume) str
 		return string(drbd.StartFull)
 	}
 	return v.Start
+}
+
+// StartsWithDay0 reports whether new metadata of the volume would be UpToDate, with the generation that the first
+// replicas share.
+func StartsWithDay0(vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+	return startMode(vd, r, v) == string(drbd.StartSkip)
 }
 
 // winnerGI returns the winner's initial generation identifier. It differs for each volume and for each time

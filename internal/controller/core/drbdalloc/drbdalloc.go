@@ -244,6 +244,9 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 		}
 		takenBecause[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' has it"
 	}
+	if hasDay0Bitmaps(tx.Base(), d.Name) {
+		takenBecause[drbd.Day0NodeID] = "the disks use it to track the blocks that a new replica needs"
+	}
 	former := map[int]bool{}
 	if current, ok := tx.Definitions.Get(d.Name); ok {
 		for _, f := range current.DRBD.FormerPeers {
@@ -270,11 +273,14 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 	// An offline node cannot run forget-peer, so former peers can accumulate. The IDs of former replicas that
 	// never had a disk are safe to reuse, and are reused once no other ID is left.
 	for _, reuse := range []bool{false, true} {
-		for id := range name.MaxNodeID + 1 {
+		for id := drbd.Day0NodeID + 1; id <= name.MaxNodeID; id++ {
 			if takenBecause[id] == "" && former[id] == reuse {
 				return id, nil
 			}
 		}
+	}
+	if takenBecause[drbd.Day0NodeID] == "" {
+		return drbd.Day0NodeID, nil
 	}
 	return 0, apierror.New(v1.FailPoolExhaustedNodeID, "Cannot add another replica of resource '%s'.", d.Name).
 		Because("all %d DRBD node IDs are in use", name.MaxNodeID+1).

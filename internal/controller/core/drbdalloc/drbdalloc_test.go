@@ -107,7 +107,7 @@ func TestAllocation(t *testing.T) {
 		r    *model.Resource
 		id   int
 		port int
-	}{{a, 0, 7001}, {b, 7, 9000}, {d, 0, 7002}, {e, 1, 7002}} {
+	}{{a, 1, 7001}, {b, 7, 9000}, {d, 1, 7002}, {e, 2, 7002}} {
 		matches := g.r != nil && g.r.DRBD.NodeID == g.id && slices.Equal(g.r.DRBD.Ports, []int{g.port})
 		if !matches || g.r.DRBD.PeerSlots != 7 {
 			t.Errorf("got %+v, want node id %d, port %d and 7 peer slots", g.r, g.id, g.port)
@@ -141,21 +141,21 @@ func TestNumbersAreReused(t *testing.T) {
 		tx.DeleteResource("one", first.Node)
 		d, _ := tx.Definitions.Get("one")
 		next := *d
-		next.DRBD.FormerPeers = []model.FormerPeer{{NodeID: 0, Sequence: 1, HadDisk: true}, {NodeID: 5, Sequence: 1}}
+		next.DRBD.FormerPeers = []model.FormerPeer{{NodeID: 1, Sequence: 1, HadDisk: true}, {NodeID: 5, Sequence: 1}}
 		tx.PutDefinition(&next)
 		return nil
 	})
 	if r, err := c.place("two", "a", "", drbdalloc.Request{}); err != nil || r.DRBD.Ports[0] != 7000 {
 		t.Errorf("the port of a removed replica was not reused: %+v, %v", r, err)
 	}
-	if r, err := c.place("one", "c", "", drbdalloc.Request{}); err != nil || r.DRBD.NodeID != 2 {
-		t.Errorf("node ID is %+v (%v), want 2 because the peers have yet to forget 0", r, err)
+	if r, err := c.place("one", "c", "", drbdalloc.Request{}); err != nil || r.DRBD.NodeID != 3 {
+		t.Errorf("node ID is %+v (%v), want 3 because the peers have yet to forget 1", r, err)
 	}
-	zero, five := 0, 5
+	one, five := 1, 5
 	if _, err := c.place("one", "d", "", drbdalloc.Request{NodeID: &five}); err != nil {
 		t.Errorf("the ID of a former diskless replica was not reused: %v", err)
 	}
-	_, err = c.place("one", "e", "", drbdalloc.Request{NodeID: &zero})
+	_, err = c.place("one", "e", "", drbdalloc.Request{NodeID: &one})
 	expectError(t, err, v1.FailInvalidNodeID, "yet to forget")
 }
 

@@ -228,7 +228,7 @@ func MakeDiskless(r *model.Resource, to model.DisklessKind) {
 	}
 	for i := range r.Volumes {
 		r.Volumes[i].Pool, r.Volumes[i].Created, r.Volumes[i].TakeOver = model.DefaultDisklessPool, false, false
-		r.Volumes[i].Start, r.Volumes[i].Parts = "", nil
+		r.Volumes[i].Start, r.Volumes[i].Day0Bitmap, r.Volumes[i].Parts = "", false, nil
 	}
 }
 

@@ -195,7 +195,7 @@ func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, e
 		return m, nil
 	}
 	c := &CreateGrant{Start: drbd.Start(v.Start), Reinitialize: v.Reinitialize, KeepsData: v.KeepsData,
-		OldMetadata: v.OldMetadata}
+		OldMetadata: v.OldMetadata, Day0Bitmap: v.Day0Bitmap}
 	switch c.Start {
 	case drbd.StartWinner, drbd.StartSkip, drbd.StartFull: // valid
 	default:

@@ -225,6 +225,7 @@ func backingDeviceOf(dev layer.Device, v link.DRBDVolume) BackingDevice {
 		Present:        present(dev),
 		SizeKiB:        dev.SizeKiB,
 		InUse:          dev.Open,
+		Blocks:         dev.Blocks,
 		MetaKnown:      dev.Planned,
 		SignatureKnown: dev.Planned,
 	}

@@ -66,7 +66,9 @@ func (m Metadata) ForPeer(node string, peerID int) drbd.Replica {
 // Metadata flags. flagDiskConsistent means that the disk holds consistent data, flagPeerSeen that a peer was
 // seen with a disk, flagPeerExists that a peer was known at all, and flagPeerFullSync that its bitmap is to be filled.
 const (
-	flagDiskConsistent = 1 << 0
+	flagDiskConsistent   = 1 << 0
+	flagDiskUpToDate     = 1 << 4
+	flagActivityLogClean = 1 << 7
 
 	flagPeerFullSync = 1 << 3
 	flagPeerSeen     = 1 << 4

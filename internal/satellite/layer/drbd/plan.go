@@ -112,6 +112,8 @@ type CreateGrant struct {
 	Start  drbd.Start
 	Day0   drbd.UUID
 	Random drbd.UUID
+	// Day0Bitmap is that of link.DRBDVolume.
+	Day0Bitmap bool
 	// Replace allows overwriting metadata with exactly this identity, such as metadata restored from a
 	// snapshot. It may be nil.
 	Replace *Identity
@@ -169,6 +171,8 @@ type BackingDevice struct {
 	// Signature is the signature found, such as ext4.
 	SignatureKnown bool
 	Signature      string
+	// Blocks is that of layer.Device.
+	Blocks layer.Blocks
 }
 
 // Outcome is the result of Plan: the steps to run, and the work that cannot be planned yet.

@@ -154,8 +154,11 @@ func (p *planner) isMetadataOfDeletedVolume(v Volume, l BackingDevice, create *C
 
 // matchesGrant reports whether the metadata is already what the grant would create, completely or in part.
 func (p *planner) matchesGrant(c *CreateGrant, m Metadata) bool {
-	return m.Current == drbd.JustCreated || m.Current.WithoutRoleBit() == c.Start.CurrentUUID(c.Day0, c.Random).
-		WithoutRoleBit()
+	current := c.Start.CurrentUUID(c.Day0, c.Random)
+	if c.Day0Bitmap && c.Start == drbd.StartFull && m.Inconsistent {
+		current = drbd.Day0BitmapUUID(c.Day0)
+	}
+	return m.Current == drbd.JustCreated || m.Current.WithoutRoleBit() == current.WithoutRoleBit()
 }
 
 // hasOwnMetadata reports whether the metadata has belonged to this replica since the device was created. This
@@ -317,7 +320,7 @@ func (p *planner) peersNeedingGI(v Volume, c CreateGrant, current Metadata) (ids
 
 // setInitialGIs completes fresh metadata. current is the zero value if the plan has just created it.
 func (p *planner) setInitialGIs(v Volume, c CreateGrant, current Metadata) error {
-	invalidDay0 := c.Start != drbd.StartFull && !c.Day0.IsAssignable()
+	invalidDay0 := (c.Start != drbd.StartFull || c.Day0Bitmap) && !c.Day0.IsAssignable()
 	invalidRandom := c.Start == drbd.StartWinner && (!c.Random.IsAssignable() || c.Random == c.Day0)
 	if invalidDay0 || invalidRandom {
 		return apierror.New(v1.FailImplementationError,
@@ -325,7 +328,15 @@ func (p *planner) setInitialGIs(v Volume, c CreateGrant, current Metadata) error
 			v.Number, p.w.Resource.FullName()).
 			Because("initial sync mode %s was requested with the UUIDs %s and %s", c.Start, c.Day0, c.Random)
 	}
-	for _, g := range drbd.StartGIs(c.Start, p.localNode().NodeID, p.peersNeedingGI(v, c, current), c.Day0, c.Random) {
+	gis := drbd.StartGIs(c.Start, p.localNode().NodeID, p.peersNeedingGI(v, c, current), c.Day0, c.Random)
+	switch {
+	case c.Day0Bitmap && c.KeepsData:
+		p.seedDay0Bitmap(v, c)
+		return nil
+	case c.Day0Bitmap:
+		gis = []drbd.SetGI{drbd.Day0GI(c.Start, c.Day0)}
+	}
+	for _, g := range gis {
 		argv := p.metaCommand(v, "set-gi")
 		argv = append(argv[:2:2], append([]string{"--node-id", strconv.Itoa(g.NodeID)}, argv[2:]...)...)
 		p.addCommand(provider.EffectCreate,

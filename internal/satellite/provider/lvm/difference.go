@@ -21,7 +21,7 @@ const sectorBytes = 512
 // Differences reads the thin pool's metadata, which records for each block whether two volumes share it.
 // While the tools run, the kernel holds a metadata snapshot for them. A pool can have only one metadata
 // snapshot, and a snapshot that another process reserved is left alone.
-func (*Provider) Differences(
+func (p *Provider) Differences(
 	ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.ObservedDevice,
 ) (out []hostio.Extent, err error) {
 	b, err := parseBacking(pool)
@@ -35,6 +35,12 @@ func (*Provider) Differences(
 	tool, err := differenceCommand(ctx, h, b, snap, base)
 	if err != nil {
 		return nil, err
+	}
+	select {
+	case p.readingMetadata <- struct{}{}:
+		defer func() { <-p.readingMetadata }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 	target := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thinPool) + "-tpool"
 	if _, err := hostio.RunChecked(ctx, h,

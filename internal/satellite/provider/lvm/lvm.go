@@ -33,10 +33,13 @@ const (
 )
 
 // Provider manages all LVM pools of a node. The zero value is ready to use.
-type Provider struct{}
+type Provider struct {
+	// readingMetadata is full while a thin pool's metadata is read.
+	readingMetadata chan struct{}
+}
 
 // New returns the LVM provider.
-func New() *Provider { return &Provider{} }
+func New() *Provider { return &Provider{readingMetadata: make(chan struct{}, 1)} }
 
 var (
 	_ provider.Provider    = (*Provider)(nil)

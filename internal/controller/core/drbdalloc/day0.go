@@ -1,0 +1,189 @@
+package drbdalloc
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// With these options, a disk that crashes forgets blocks that its day-0 bitmap should list: DRBD recovers recent writes
+// from the activity log, and does not record the blocks that a repeated resync finds unchanged.
+const (
+	keyActivityLogUpdates = "DrbdOptions/Disk/al-updates"
+	keyResyncChecksums    = "DrbdOptions/Net/csums-alg"
+)
+
+// getsDay0Bitmap reports whether the new disk v, whose Start is set, can list all its blocks that may differ from zero.
+func getsDay0Bitmap(
+	tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) bool {
+	node, isKnown := tx.NodeStatus.Get(r.Node)
+	if !isKnown || node.Host == nil || !node.Host.CanTrackWrites || v.HotAdd != "" || isInitialSyncForced(tx.World, d) {
+		return false
+	}
+	if !desired.IsZeroFilled(tx.World, r.Node, v.Pool, r.Stack) || mayHaveUsedDisk(tx.Base(), r) {
+		return false
+	}
+	isTarget := v.Start == string(drbd.StartFull)
+	if v.From != nil {
+		return !isTarget && canSeed(tx.World, vd, r, v)
+	}
+	return !isTarget || (allSourcesTrackWrites(tx.World, d, r, v.Number) && suitsSources(tx.World, vd, r, v))
+}
+
+// fillsAlike reports whether blocks that were never written read as zeros in one pool wherever they do in the other. In a
+// pool that does not zero its chunks, that depends on their size.
+func fillsAlike(w *model.World, nodeA, poolA, nodeB, poolB string) bool {
+	a, isAKnown := w.PoolStatus.Get(nodeA, poolA)
+	b, isBKnown := w.PoolStatus.Get(nodeB, poolB)
+	return isAKnown && isBKnown && a.Unzeroed == b.Unzeroed && (!a.Unzeroed || a.ChunkKiB == b.ChunkKiB)
+}
+
+// mayHaveUsedDisk reports whether storage from an earlier disk of r may be left.
+func mayHaveUsedDisk(base *model.World, r *model.Resource) bool {
+	old, existed := base.Resources.Get(r.Definition, r.Node)
+	return existed && len(old.Volumes) > 0 && replicaMayHaveDisk(old)
+}
+
+// canSeed reports whether a node can fill the day-0 bitmap of a restored volume from the pool's allocation map.
+func canSeed(w *model.World, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+	p, _ := w.Pools.Get(r.Node, v.Pool)
+	hasDefaultLayout := !HasMetaPart(v.Parts) && (vd.BitmapBlockKiB == 0 || vd.BitmapBlockKiB == drbd.DefaultBitmapBlockKiB)
+	return p.Kind == v1.ProviderKindLvmThin && hasDefaultLayout
+}
+
+// allSourcesTrackWrites reports whether every disk that could fill r has a day-0 bitmap. DRBD would not connect a disk
+// that asks for one to a disk without. The bitmap needs a slot that no peer uses, not even a former one.
+func allSourcesTrackWrites(w *model.World, d *model.Definition, r *model.Resource, number int) bool {
+	var sources []*model.Resource
+	usedSlots := 0
+	for o := range w.Resources.Under(d.Name) {
+		v, has := o.Volume(number)
+		if !has || o.Node == r.Node || o.DRBD == nil || !replicaMayHaveDisk(o) {
+			continue
+		}
+		usedSlots++
+		if membership.IsLeaving(o) {
+			continue
+		}
+		if !v.Day0Bitmap {
+			return false
+		}
+		sources = append(sources, o)
+	}
+	for _, f := range d.DRBD.FormerPeers {
+		if f.HadDisk {
+			usedSlots++
+		}
+	}
+	isFull := func(o *model.Resource) bool { return o.DRBD.PeerSlots <= usedSlots }
+	return len(sources) > 0 && !slices.ContainsFunc(sources, isFull)
+}
+
+func replicaMayHaveDisk(r *model.Resource) bool {
+	return r.Diskless == model.Diskful || r.Toggle != model.ToggleNone || r.MayHaveFormerDisk
+}
+
+// suitsSources reports whether the new disk v will read like its sources, and whether at most half of them is allocated.
+// Beyond that, a full sync is the better choice, because it continues after a lost connection, where a day-0 sync starts
+// again.
+func suitsSources(w *model.World, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+	isCompared := false
+	for o := range w.Resources.Under(r.Definition) {
+		source, _ := o.Volume(v.Number)
+		if !source.Day0Bitmap || o.Node == r.Node {
+			continue
+		}
+		st, isReported := w.ResourceStatus.Get(o.Definition, o.Node)
+		if !isReported || !w.Online(o.Node) {
+			continue
+		}
+		if vs, _ := st.Volume(v.Number); vs.AllocatedKiB > vd.SizeKiB/2 {
+			return false
+		}
+		if !fillsAlike(w, r.Node, v.Pool, o.Node, source.Pool) {
+			return false
+		}
+		isCompared = true
+	}
+	return isCompared
+}
+
+// ReviewDay0Bitmaps gives up the day-0 bitmaps that may no longer be complete, and the day-0 syncs that have not begun
+// and would meet a disk without one. Neither is ever taken back.
+func ReviewDay0Bitmaps(tx *model.Tx, d *model.Definition) {
+	if !hasDay0Bitmaps(tx.World, d.Name) {
+		return
+	}
+	isForfeited := isDay0NodeIDTaken(tx.World, d.Name) || usesResyncChecksums(tx.World, d)
+	for _, r := range tx.Resources.AppendUnder(nil, d.Name) {
+		for _, v := range r.Volumes {
+			if v.Day0Bitmap && (isForfeited || !keepsDay0Bitmap(tx.World, d, r, v)) {
+				v.Day0Bitmap = false
+				current, _ := tx.Resources.Get(d.Name, r.Node)
+				putVolume(tx, current, v)
+			}
+		}
+	}
+}
+
+func keepsDay0Bitmap(w *model.World, d *model.Definition, r *model.Resource, v model.Volume) bool {
+	vd, isDefined := d.Volume(v.Number)
+	// If its removal is canceled, the disk gets new metadata on top of whatever is left.
+	if !isDefined || r.Deleting != nil || r.Toggle == model.ToggleRemoving || v.HotAdd != "" {
+		return false
+	}
+	scope := w.ExtendScopeToVolume(w.AddVolumeDefinition(w.ReplicaScope(d, r), &vd), &v)
+	if !prop.Bool(keyActivityLogUpdates, true, scope.DiskOptions()...) {
+		return false
+	}
+	switch {
+	case v.Created:
+		return true
+	case v.Start == string(drbd.StartFull):
+		return v.From == nil && allSourcesTrackWrites(w, d, r, v.Number)
+	}
+	return desired.StartsWithDay0(vd, r, v)
+}
+
+func hasDay0Bitmaps(w *model.World, definition string) bool {
+	for r := range w.Resources.Under(definition) {
+		if slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Day0Bitmap }) {
+			return true
+		}
+	}
+	return false
+}
+
+func isDay0NodeIDTaken(w *model.World, definition string) bool {
+	for r := range w.Resources.Under(definition) {
+		if r.DRBD != nil && r.DRBD.NodeID == drbd.Day0NodeID {
+			return true
+		}
+	}
+	d, _ := w.Definitions.Get(definition)
+	return slices.ContainsFunc(d.DRBD.FormerPeers, func(f model.FormerPeer) bool { return f.NodeID == drbd.Day0NodeID })
+}
+
+// usesResyncChecksums reports whether any connection of a resource may have the option.
+func usesResyncChecksums(w *model.World, d *model.Definition) bool {
+	if prop.FirstNonEmpty(keyResyncChecksums, w.Scope(d).DefinitionOptions()...) != "" {
+		return true
+	}
+	for a := range w.Resources.Under(d.Name) {
+		for b := range w.Resources.Under(d.Name) {
+			if c, ok := w.ResourceConns.Get(d.Name, a.Node, b.Node); ok && c.Props[keyResyncChecksums] != "" {
+				return true
+			}
+			if c, ok := w.NodeConns.Get(a.Node, b.Node); ok && c.Props[keyResyncChecksums] != "" {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,28 @@
+package agent
+
+import (
+	"context"
+
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// storageBlocks implements layer.Blocks.
+type storageBlocks struct {
+	agent  *Agent
+	differ provider.Differ
+	pool   provider.Pool
+	device *provider.ObservedDevice
+}
+
+func (b storageBlocks) Allocated(ctx context.Context) ([]hostio.Extent, error) {
+	out, err := b.differ.Differences(ctx, b.agent.cfg.Host, b.pool, b.device, nil)
+	if err != nil {
+		b.agent.cfg.Log.Warn("cannot get the allocated ranges of a volume", "device", b.device.Path, "err", err)
+	}
+	return out, err
+}
+
+func (b storageBlocks) OpenForWriting(ctx context.Context) (hostio.Disk, error) {
+	return b.agent.cfg.Disks.OpenDisk(ctx, b.device.Path, true)
+}
