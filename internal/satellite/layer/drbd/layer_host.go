@@ -21,6 +21,8 @@ const (
 	includeFile  = "/etc/drbd.d/linstor-resources.res"
 	includeText  = "include \"" + resourceDir + "/*.res\";\n"
 	hostnamePath = "/proc/sys/kernel/hostname"
+	// bootServiceLinks matches if drbd.service is enabled.
+	bootServiceLinks = "/etc/systemd/system/*.wants/drbd.service"
 )
 
 // hostInfo caches facts about the node for the lifetime of the layer.
@@ -80,6 +82,11 @@ func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	}
 	if l.host.includeWarning != "" {
 		out.Warnings = append(out.Warnings, l.host.includeWarning)
+	}
+	if links, _ := h.Glob(ctx, bootServiceLinks); len(links) > 0 {
+		out.Warnings = append(out.Warnings, "drbd.service is enabled. After a power cut, it continues an interrupted "+
+			"resync without the blocks that were lost. Run 'systemctl disable drbd.service'; the satellite starts "+
+			"its resources itself.")
 	}
 	if len(out.Reasons) == 0 {
 		out.Running = l.Running(ctx, h)

@@ -47,6 +47,12 @@ func TestSupport(t *testing.T) {
 		"defective module": {prepare: func(m *simhost.Machine) {
 			fakeVersions(m, "9.22.0", fixedVersion("9.2.18"))
 		}, warning: "silently diverge"},
+		"drbd.service": {prepare: func(m *simhost.Machine) {
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
+			const dir = "/etc/systemd/system/multi-user.target.wants"
+			m.MakeDir(dir)
+			_ = m.AddForeignFileWithData(dir+"/drbd.service", nil) // without it, the warning is missing
+		}, warning: "systemctl disable drbd.service"},
 		"no tools": {
 			prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") },
 			reason:  "drbdmeta is not installed (package drbd-utils)",

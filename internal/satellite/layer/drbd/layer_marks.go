@@ -129,6 +129,13 @@ func (l *Layer) addLostMarks(at markedVolume) {
 	l.lostMarks[at.resource] = link.LostMarks{ID: l.newStamp(), PeerIDs: slices.Compact(peers)}
 }
 
+// doubtOwnDisk records that the local disk may have lost writes.
+func (l *Layer) doubtOwnDisk(resource string, nodeID int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.addLostMarks(markedVolume{resource: resource, peerVolume: peerVolume{peer: nodeID}})
+}
+
 // reportLostMarks returns the lost marks of a resource, or nil.
 func (l *Layer) reportLostMarks(resource string) *link.LostMarks {
 	l.mu.Lock()

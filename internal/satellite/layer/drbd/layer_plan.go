@@ -55,6 +55,10 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	if out.Restarts && !in.Preview {
 		l.recordRestart(in.Resource)
 	}
+	if out.IsUnverified {
+		me, _ := memberOf(in.Resource, scanned.uname)
+		l.doubtOwnDisk(in.Resource.Name, me.NodeID)
+	}
 	if !in.Preview {
 		l.recordReconnects(in.Resource.Name, out.ReconnectedPeers)
 		l.recordForgetRequests(in.Resource, out.ForgottenPeers)
@@ -119,6 +123,7 @@ func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) Obs
 		RunningTLS:     probed.runningTLS,
 		Stalls:         probed.stalls,
 		ZeroingRecords: probed.zeroingRecords,
+		ResyncRecords:  probed.resyncRecords,
 		Lower:          map[int]BackingDevice{},
 		Others:         scanned.states,
 		ThinSpace:      in.ThinSpace,

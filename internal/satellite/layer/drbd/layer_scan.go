@@ -85,6 +85,8 @@ type probeResult struct {
 	stalls []Stall
 	// zeroingRecords contains, by volume number, the record of the range that was zeroed for a resize.
 	zeroingRecords map[int][]byte
+	// resyncRecords is that of ObservedState.
+	resyncRecords map[int]bool
 	// verifyLogs contains the kernel log's verification results for volumes with out-of-sync marks.
 	verifyLogs map[peerVolume]verifyLog
 }
@@ -108,6 +110,9 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 		}
 	}
 	if p.zeroingRecords, err = readZeroingRecords(ctx, h, in, &w); err != nil {
+		return nil, err
+	}
+	if p.resyncRecords, err = readResyncRecords(ctx, h, in.Resource.DRBD, &w); err != nil {
 		return nil, err
 	}
 	state, running := scanned.states[in.Resource.Name]

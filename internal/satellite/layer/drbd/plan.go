@@ -145,6 +145,8 @@ type ObservedState struct {
 	Stalls []Stall
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
 	ZeroingRecords map[int][]byte
+	// ResyncRecords contains the volumes whose last resync may not have been flushed.
+	ResyncRecords map[int]bool
 	// ThinSpace is that of layer.Input.
 	ThinSpace map[int]layer.ThinSpace
 	// Lower maps volume numbers to backing devices.
@@ -191,6 +193,8 @@ type Outcome struct {
 	RescanAfter time.Duration
 	// AwaitsPeer is that of link.DRBDReport.
 	AwaitsPeer bool
+	// IsUnverified reports that a disk may have lost blocks in a crash without DRBD knowing.
+	IsUnverified bool
 	// Restarts reports that the steps carry out the restart request.
 	Restarts bool
 	// ReconnectedPeers lists the node IDs of the peers that the steps reconnect.
@@ -241,9 +245,9 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.signalLostQuorum, p.checkTLS, p.prepareDisks, p.renderConfig, p.detach,
-		p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow,
-		p.forgetPeers} {
+	for _, stage := range []func() error{p.signalLostQuorum, p.checkTLS, p.prepareDisks, p.flushResyncs,
+		p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.apply, p.limitResyncs,
+		p.initialize, p.grow, p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}

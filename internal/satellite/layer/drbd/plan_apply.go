@@ -222,6 +222,9 @@ func planDown(w *DesiredState, o *ObservedState) (Outcome, error) {
 	for _, nr := range slices.Sorted(maps.Keys(o.ZeroingRecords)) {
 		p.removeZeroingRecord(nr)
 	}
+	for _, nr := range slices.Sorted(maps.Keys(o.ResyncRecords)) {
+		p.removeResyncRecord(nr)
+	}
 	// Remove the resource file last, because it proves that Holdfast owns the resource.
 	for _, f := range []struct {
 		path string
