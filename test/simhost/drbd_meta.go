@@ -172,6 +172,14 @@ func (d *drbdMD) peerFlags(id int) (w uint32) {
 	return w
 }
 
+// invalidate makes a disk receive all data from each of its peers.
+func (d *drbdMD) invalidate() {
+	d.Consistent, d.UpToDate = false, false
+	for peer := range d.Slots {
+		d.NeedsFullSync[peer] = true
+	}
+}
+
 // isInvalidated reports whether a disk must receive all data from a peer.
 func (d *drbdMD) isInvalidated(id int) bool { return !d.Consistent && d.NeedsFullSync[id] }
 

@@ -69,10 +69,7 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 	case "outdate":
 		md.UpToDate = false
 	case "invalidate":
-		md.Consistent, md.UpToDate = false, false
-		for peer := range md.Slots {
-			md.NeedsFullSync[peer] = true
-		}
+		md.invalidate()
 	case "forget-peer":
 		md.forget(id)
 	default:

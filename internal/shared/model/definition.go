@@ -361,8 +361,8 @@ type Volume struct {
 	// Start selects how the volume's first DRBD metadata is initialized: "winner", "skip" or "full". It is
 	// empty without DRBD and for a diskless volume.
 	Start string `json:",omitempty"`
-	// Day0Bitmap is set while the disk's DRBD metadata is known to list all blocks that may differ from zero. If Start is
-	// "full", the first sync is limited to those blocks. See drbdalloc.ReviewDay0Bitmaps.
+	// Day0Bitmap is set while the disk's DRBD metadata is known to list all blocks that may differ from zero. If
+	// Start is "full", the first sync is limited to those blocks. See drbdalloc.ReviewDay0Bitmaps.
 	Day0Bitmap bool `json:",omitempty"`
 	// Key is the LUKS passphrase, encrypted with the cluster's master key and encoded in base64. FormerKey is
 	// the previous passphrase while a passphrase change is in progress.

@@ -26,6 +26,7 @@ func TestOnlyUpToDateReplicaIsNotDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := singleReplicaCluster(t)
 		defer c.Close()
+		c.WriteData("n1", "only here")
 		c.Network.HoldResync(true)
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2?wait=1s", v1.ResourceCreate{Resource: &v1.Resource{
 			Props: map[string]string{"StorPoolName": "pool"}}})

@@ -29,6 +29,7 @@ func (v sparseVolume) checksum(ctx context.Context, t *testing.T, n *vm.Node, de
 // createSparse creates the volume on the given nodes, and fills it on n1.
 func (c cluster) createSparse(ctx context.Context, t *testing.T, v sparseVolume, nodes ...string) {
 	t.Helper()
+	c.runCLI(ctx, t, "controller", "set-property", "MaxOversubscriptionRatio", "10000") // the pools are small
 	c.runCLI(ctx, t, "resource-definition", "create", v.name)
 	c.runCLI(ctx, t, "volume-definition", "create", v.name, fmt.Sprint(v.sizeMiB, "M"))
 	c.runCLI(ctx, t, append(append([]string{"resource", "create"}, nodes...), v.name, "--storage-pool", pool)...)
@@ -71,7 +72,7 @@ func (v sparseVolume) checkCopy(ctx context.Context, t *testing.T, source, targe
 	}
 }
 
-// remove also purges the trash, because the bitmaps of two large volumes leave little memory and space.
+// removeSparse also purges the trash, because the bitmaps of two large volumes leave little memory and space.
 func (c cluster) removeSparse(ctx context.Context, t *testing.T, v sparseVolume) {
 	t.Helper()
 	c.runCLI(ctx, t, "resource-definition", "delete", v.name)
@@ -81,6 +82,7 @@ func (c cluster) removeSparse(ctx context.Context, t *testing.T, v sparseVolume)
 // day0Sync compares the time for a new replica of a small and a large thin volume with the same data.
 func day0Sync(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, n1, n2 := bringUp(ctx, t, l), l.Node(1), l.Node(2)
+	shellOnAll(ctx, t, l, "lvextend -qq -L 1800M vg/pool")
 	small, large := sparseVolume{"small", 1 << 10}, sparseVolume{"large", 1 << 20}
 	c.createSparse(ctx, t, small, "n1")
 	reference := c.addDisk(ctx, t, small, n2)
@@ -124,7 +126,7 @@ func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	// The writer uses other blocks of each piece than the first 8 MiB, and never writes one twice.
 	mustShell(ctx, t, n1, `touch /run/write; (exec 3<>`+device+`; i=0; while [ -e /run/write ]; do
-	dd if=/dev/urandom bs=64k count=1 seek=$((i%32*524288+128+i/32)) oflag=direct status=none of=`+device+` || touch /run/failed
+	dd if=/dev/urandom bs=64k count=1 seek=$((i%32*524288+128+i/32)) oflag=direct of=`+device+` || touch /run/failed
 	i=$((i+1)); sleep 0.5
 done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", v.name, "--c-max-rate", "16M") // time to cut the power

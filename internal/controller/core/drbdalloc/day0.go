@@ -36,8 +36,8 @@ func getsDay0Bitmap(
 	return !isTarget || (allSourcesTrackWrites(tx.World, d, r, v.Number) && suitsSources(tx.World, vd, r, v))
 }
 
-// fillsAlike reports whether blocks that were never written read as zeros in one pool wherever they do in the other. In a
-// pool that does not zero its chunks, that depends on their size.
+// fillsAlike reports whether blocks that were never written read as zeros in one pool wherever they do in the other. In
+// a pool that does not zero its chunks, that depends on their size.
 func fillsAlike(w *model.World, nodeA, poolA, nodeB, poolB string) bool {
 	a, isAKnown := w.PoolStatus.Get(nodeA, poolA)
 	b, isBKnown := w.PoolStatus.Get(nodeB, poolB)
@@ -53,8 +53,8 @@ func mayHaveUsedDisk(base *model.World, r *model.Resource) bool {
 // canSeed reports whether a node can fill the day-0 bitmap of a restored volume from the pool's allocation map.
 func canSeed(w *model.World, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
 	p, _ := w.Pools.Get(r.Node, v.Pool)
-	hasDefaultLayout := !HasMetaPart(v.Parts) && (vd.BitmapBlockKiB == 0 || vd.BitmapBlockKiB == drbd.DefaultBitmapBlockKiB)
-	return p.Kind == v1.ProviderKindLvmThin && hasDefaultLayout
+	hasDefaultBlocks := vd.BitmapBlockKiB == 0 || vd.BitmapBlockKiB == drbd.DefaultBitmapBlockKiB
+	return p.Kind == v1.ProviderKindLvmThin && !HasMetaPart(v.Parts) && hasDefaultBlocks
 }
 
 // allSourcesTrackWrites reports whether every disk that could fill r has a day-0 bitmap. DRBD would not connect a disk
@@ -89,9 +89,9 @@ func replicaMayHaveDisk(r *model.Resource) bool {
 	return r.Diskless == model.Diskful || r.Toggle != model.ToggleNone || r.MayHaveFormerDisk
 }
 
-// suitsSources reports whether the new disk v will read like its sources, and whether at most half of them is allocated.
-// Beyond that, a full sync is the better choice, because it continues after a lost connection, where a day-0 sync starts
-// again.
+// suitsSources reports whether the new disk v will read like its sources, and whether at most half of them is
+// allocated. Beyond that, a full sync is the better choice, because it continues after a lost connection, where a day-0
+// sync starts again.
 func suitsSources(w *model.World, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
 	isCompared := false
 	for o := range w.Resources.Under(r.Definition) {

@@ -219,6 +219,9 @@ func TestRebuildOnNewStorage(t *testing.T) {
 		c.set(prop.KeyMoveMaxRate, "1234")
 		c.Spawn("two", "pair")
 		time.Sleep(10 * time.Second)
+		if err := c.Node("n2").Machine.WriteContent(c.DevicePath("pair", "n2"), simhost.KeyUserData, "x"); err != nil {
+			c.t.Fatal(err)
+		}
 		c.ExpectRejected("POST", path, v1.RebuildRequest{Backing: "/new"}, "is usable")
 		m := c.Node("n1").Machine
 		c.Node("n1").Stop()

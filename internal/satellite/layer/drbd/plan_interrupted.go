@@ -27,9 +27,9 @@ func (p *planner) restartInterruptedResync(v Volume, m Metadata) {
 	}
 }
 
-// flushResyncs covers the end of a resync on a disk with external metadata. DRBD then flushes only the metadata, so after
-// a power cut the disk can be UpToDate without its last blocks. A record exists from before a resync can begin until
-// the data has been flushed. A disk that has crashed with that record must be compared with its peers.
+// flushResyncs covers the end of a resync on a disk with external metadata. DRBD then flushes only the metadata, so
+// after a power cut the disk can be UpToDate without its last blocks. A record exists from before a resync can begin
+// until the data has been flushed. A disk that has crashed with that record must be compared with its peers.
 func (p *planner) flushResyncs() error {
 	for _, v := range p.w.Resource.volumes() {
 		if v.MetaPath == "" || p.w.Preview {
