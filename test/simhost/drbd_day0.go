@@ -18,6 +18,17 @@ func (d *drbdMD) offersDay0(current uint64) bool {
 	return !isPeer && d.NodeID != day0NodeID && d.Bitmap[day0NodeID]&^1 == current && len(d.Slots) < d.MaxPeers
 }
 
+// day0KiB returns the size of the day-0 sync that target needs from source, or 0.
+func day0KiB(source, target *drbdVol) int64 {
+	if !source.hasDisk() || !target.hasDisk() || !source.md.offersDay0(target.md.Current) {
+		return 0
+	}
+	if s, _ := source.storage(); s != nil {
+		return s.allocatedBytes() >> 10
+	}
+	return 0
+}
+
 // startDay0Sync starts a resync from l's node to o's node that replaces the bitmaps of both with that of noPeer.
 func (l *drbdLink) startDay0Sync(o *drbdLink, nr int) {
 	source, target := l.res.vols[nr].md, o.res.vols[nr].md

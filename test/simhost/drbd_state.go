@@ -226,6 +226,7 @@ func (l *drbdLink) outOfSyncKiB(nr int) int64 {
 	n := count(l.res.vols[nr], l.peerID)
 	if p := l.peer(); p != nil {
 		n = max(n, count(p.vols[nr], l.res.nodeID))
+		n = max(n, day0KiB(l.res.vols[nr], p.vols[nr]), day0KiB(p.vols[nr], l.res.vols[nr]))
 	}
 	return n
 }

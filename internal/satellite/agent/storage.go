@@ -166,7 +166,7 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 			w.thinSpace = map[int]layer.ThinSpace{}
 		}
 		w.thinSpace[pd.volume] = layer.ThinSpace{FreeKiB: state.Space.FreeKiB, TotalKiB: state.Space.TotalKiB,
-			UnallocatedKiB: device.SizeKiB - device.AllocatedKiB}
+			UnallocatedKiB: device.SizeKiB - device.AllocatedKiB, ChunkKiB: state.Space.ChunkKiB}
 	}
 	return device, have, w.annotateStorageSteps(pd, prov, steps), nil
 }

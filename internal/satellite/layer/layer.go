@@ -162,7 +162,8 @@ type Blocks interface {
 }
 
 // ThinSpace is the space of a volume's thin pool, and the part of the volume that is not allocated yet.
-type ThinSpace struct{ FreeKiB, TotalKiB, UnallocatedKiB int64 }
+// ChunkKiB is the least that a write allocates, or 0.
+type ThinSpace struct{ FreeKiB, TotalKiB, UnallocatedKiB, ChunkKiB int64 }
 
 // Output is the result of Plan: the steps to run and the current state of the layer.
 type Output struct {

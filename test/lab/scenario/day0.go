@@ -109,8 +109,8 @@ func day0Sync(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// day0SyncFaults hands the data of a large thin volume from disk to disk, so that a block that any of their day-0 bitmaps
-// has missed is lost. A full sync would exceed the time limit.
+// day0SyncFaults hands the data of a large thin volume from disk to disk, so that a block that any of their day-0
+// bitmaps has missed is lost. A full sync would exceed the time limit.
 func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, n1, n2, n3 := bringUp(ctx, t, l), l.Node(1), l.Node(2), l.Node(3)
 	v := sparseVolume{"vol", 1 << 20}

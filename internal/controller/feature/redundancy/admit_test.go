@@ -250,7 +250,6 @@ func TestInitialSyncMustFit(t *testing.T) {
 func TestResyncPausesBeforePoolIsFull(t *testing.T) {
 	run(t, 4, func(c *fixture) {
 		n4 := c.Node("n4")
-		c.WriteData("n1", "to be synced")
 		c.allocate("data", 1<<30)
 		c.Network.HoldResync(true)
 		c.Must("POST", drainPath, nil)

@@ -35,10 +35,12 @@ func (p *planner) roomForResync(volume int) (kib int64, isLimited bool) {
 	if !isThin || p.o.State == nil {
 		return 0, false
 	}
+	// Each block may be the only one in its chunk.
+	blocksPerChunk := max(1, space.ChunkKiB/drbd.DefaultBitmapBlockKiB)
 	var remainingKiB int64
 	for _, l := range p.o.State.Connections {
 		if peer := l.Volumes[volume]; drbd.IsSyncTarget(peer.Replication) {
-			remainingKiB = max(remainingKiB, min(peer.OutOfSyncKiB, space.UnallocatedKiB))
+			remainingKiB = max(remainingKiB, min(peer.OutOfSyncKiB*blocksPerChunk, space.UnallocatedKiB))
 		}
 	}
 	return space.FreeKiB - space.TotalKiB*reservePercent/100, 2*remainingKiB > space.FreeKiB
