@@ -18,7 +18,7 @@ func unrelatedData(ctx context.Context, t *testing.T, l *vm.Lab) {
 	minor := strings.TrimPrefix(c.device(ctx, t, n, "vol"), "/dev/drbd")
 	noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	mustShell(ctx, t, n, fmt.Sprintf(`drbdsetup down vol
-for peer in 0 1 2; do
+for peer in 0 1 2 3; do
 	drbdmeta --force --node-id $peer %s v09 /dev/vg/vol_00000 internal set-gi 1111111111111110:0000000000000000:0000000000000000:0000000000000000:0:0
 done`, minor))
 	noError(t, n.StartSatellite(ctx))
