@@ -26,10 +26,21 @@ func (v sparseVolume) checksum(ctx context.Context, t *testing.T, n *vm.Node, de
 	return mustShell(ctx, t, n, v.forPieces("dd bs=1M count=8 skip=$at iflag=direct status=none if="+device)+" | cksum")
 }
 
+// bringUpOvercommitted is bringUp with pools that admit three volumes of 1 TiB.
+func bringUpOvercommitted(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
+	t.Helper()
+	c := cluster{lab: l}
+	shellOnAll(ctx, t, l, thinPool+`vgextend -qq vg /dev/disk/by-id/virtio-$(hostname)-data2
+lvextend -qq -L 3900M vg/pool`)
+	c.startDaemons(ctx, t)
+	c.register(ctx, t)
+	c.runCLI(ctx, t, "controller", "set-property", "MaxOversubscriptionRatio", "1000")
+	return c
+}
+
 // createSparse creates the volume on the given nodes, and fills it on n1.
 func (c cluster) createSparse(ctx context.Context, t *testing.T, v sparseVolume, nodes ...string) {
 	t.Helper()
-	c.runCLI(ctx, t, "controller", "set-property", "MaxOversubscriptionRatio", "10000") // the pools are small
 	c.runCLI(ctx, t, "resource-definition", "create", v.name)
 	c.runCLI(ctx, t, "volume-definition", "create", v.name, fmt.Sprint(v.sizeMiB, "M"))
 	c.runCLI(ctx, t, append(append([]string{"resource", "create"}, nodes...), v.name, "--storage-pool", pool)...)
@@ -81,8 +92,7 @@ func (c cluster) removeSparse(ctx context.Context, t *testing.T, v sparseVolume)
 
 // day0Sync compares the time for a new replica of a small and a large thin volume with the same data.
 func day0Sync(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c, n1, n2 := bringUp(ctx, t, l), l.Node(1), l.Node(2)
-	shellOnAll(ctx, t, l, "lvextend -qq -L 1800M vg/pool")
+	c, n1, n2 := bringUpOvercommitted(ctx, t, l), l.Node(1), l.Node(2)
 	small, large := sparseVolume{"small", 1 << 10}, sparseVolume{"large", 1 << 20}
 	c.createSparse(ctx, t, small, "n1")
 	reference := c.addDisk(ctx, t, small, n2)
@@ -112,7 +122,7 @@ func day0Sync(ctx context.Context, t *testing.T, l *vm.Lab) {
 // day0SyncFaults hands the data of a large thin volume from disk to disk, so that a block that any of their day-0
 // bitmaps has missed is lost. A full sync would exceed the time limit.
 func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c, n1, n2, n3 := bringUp(ctx, t, l), l.Node(1), l.Node(2), l.Node(3)
+	c, n1, n2, n3 := bringUpOvercommitted(ctx, t, l), l.Node(1), l.Node(2), l.Node(3)
 	v := sparseVolume{"vol", 1 << 20}
 	restart := func(n *vm.Node) {
 		n.PowerOff()
