@@ -117,6 +117,7 @@ func day0Sync(ctx context.Context, t *testing.T, l *vm.Lab) {
 	if got := restored.checksum(ctx, t, n2, "/dev/vg/restored_00000"); got != want {
 		t.Errorf("the restored volume has the checksum %s, want %s", got, want)
 	}
+	c.runCLI(ctx, t, "resource", "delete", "n2", restored.name) // Compare would read all of it
 }
 
 // day0SyncFaults hands the data of a large thin volume from disk to disk, so that a block that any of their day-0
@@ -165,4 +166,5 @@ done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 	if got := v.checksum(ctx, t, n2, "/dev/vg/vol_00000"); got != want {
 		t.Errorf("the last disk has the checksum %s, want %s", got, want)
 	}
+	c.removeSparse(ctx, t, v) // Compare would read all of it
 }
