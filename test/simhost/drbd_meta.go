@@ -31,6 +31,8 @@ type drbdMD struct {
 	// Bitmap maps node IDs to bitmap UUIDs, and Slots maps them to bitmap indexes.
 	Bitmap map[int]uint64
 	Slots  map[int]int
+	// FirstSyncUUID is the bitmap UUID that the unused node IDs get when the first resync to the disk begins.
+	FirstSyncUUID uint64 `json:",omitempty"`
 	// Dirty is the out-of-sync bitmap: for each node ID, the content keys that the peer has missed.
 	// NeedsFullSync is set for peers that must receive all data.
 	Dirty         map[int]map[string]bool
@@ -322,8 +324,12 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 		if !has {
 			index = -1
 		}
+		bitmap := d.Bitmap[id]
+		if !has && bitmap == 0 && id != d.NodeID && d.Current == drbdJustCreated {
+			bitmap = d.FirstSyncUUID
+		}
 		fmt.Fprintf(&b, "peer[%d] {\n    bitmap-index %d;\n    bitmap-uuid 0x%016X;\n"+
-			"    bitmap-dagtag 0x0000000000000000;\n    flags 0x%08x;\n}\n", id, index, d.Bitmap[id], d.peerFlags(id))
+			"    bitmap-dagtag 0x0000000000000000;\n    flags 0x%08x;\n}\n", id, index, bitmap, d.peerFlags(id))
 	}
 	b.WriteString("history-uuids {\n")
 	for i := range 32 {

@@ -371,6 +371,9 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 	o.logf(nr, "Began resync as SyncTarget")
 	l.emitReplication(nr, replSyncSource)
 	o.emitReplication(nr, replSyncTarget)
+	if w.md.Current == drbdJustCreated {
+		w.md.FirstSyncUUID = v.md.Current
+	}
 	w.setDisk(diskInconsistent)
 	w.expose(v.md.Current)
 	l.vols[nr].repl, o.vols[nr].repl = replSyncSource, replSyncTarget

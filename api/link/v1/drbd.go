@@ -158,6 +158,8 @@ type DRBDVolume struct {
 	// Initialize is the grant to declare a volume UpToDate that is Inconsistent on all nodes, because it was added to a
 	// running resource: "skip" if all disks read as zeros, or "full" to resync the others from this node.
 	Initialize string `json:"initialize,omitempty"`
+	// ReportNeverSynced requests DRBDVolumeReport.NeverSynced.
+	ReportNeverSynced bool `json:"report_never_synced,omitempty"`
 	// Grow is this node's task in growing the volume, after the backing devices have grown on all nodes. It
 	// is nil if there is no such task.
 	Grow *DRBDGrow `json:"grow,omitempty"`
@@ -289,6 +291,8 @@ type DRBDVolumeReport struct {
 	MetaReady bool `json:"meta_ready,omitempty"`
 	// CurrentUUID is the current generation identifier, if it was read.
 	CurrentUUID string `json:"current,omitempty"`
+	// NeverSynced reports that the metadata was read, and proves that the disk has never received any data.
+	NeverSynced bool `json:"never_synced,omitempty"`
 	// Grown is the requested grow step, once this node has completed its part of that step.
 	Grown GrowStep `json:"grown,omitempty"`
 }

@@ -155,6 +155,10 @@ type VolumeDefinition struct {
 	Deleting *time.Time `json:",omitempty"`
 	// Initialized is set once a replica has held the volume's first DRBD data generation.
 	Initialized bool `json:",omitempty"`
+	// StartsBlank is set if the volume's first replica got no data from a snapshot or an existing device. SourceLost is
+	// set once that replica has been given up. Both last until the volume is initialized.
+	StartsBlank bool `json:",omitempty"`
+	SourceLost  bool `json:",omitempty"`
 	// Resize is the resize in progress; nil if there is none.
 	Resize *Resize `json:",omitempty"`
 	// BitmapBlockKiB is the amount of data that one bit of DRBD's bitmap covers; 0 selects the default. It

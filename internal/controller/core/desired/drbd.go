@@ -233,6 +233,7 @@ func drbdVolume(
 	}
 	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.DeletionCount)
 	out.KeepsData, out.Initialize = v.From != nil, initializeMode(w, r, v)
+	out.ReportNeverSynced = vd.SourceLost
 	if v.From != nil {
 		out.OldMetadata = v.From.OldMetadata
 	}

@@ -71,7 +71,7 @@ func chooseStartMode(
 	tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 	addedNodes []string,
 ) string {
-	if vd.Initialized {
+	if vd.Initialized || vd.SourceLost {
 		return string(drbd.StartFull)
 	}
 	winner := vd.Props[KeyWinner]

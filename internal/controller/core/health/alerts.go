@@ -136,7 +136,9 @@ func (f *Collector) addUnavailable(d *model.Definition, h Health) {
 	if h.Unreplicated != nil {
 		alert.Message = "An unreplicated disk cannot be used."
 	}
-	switch {
+	switch number, isIncomplete := h.incompleteVolume(d); {
+	case isIncomplete:
+		describeIncomplete(&alert, d, number)
 	case d.DataLost != nil:
 		alert.Message, alert.Cause = "The data is lost: no node has a disk anymore.",
 			"the last disk was deleted or lost"

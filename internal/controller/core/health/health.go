@@ -238,7 +238,7 @@ func drbdReplicaState(w *model.World, d *model.Definition, r *model.Resource, st
 		}
 		// A volume that has never had data cannot have lost any.
 		vd, _ := d.Volume(r.Volumes[i].Number)
-		isBlank := !vd.Initialized || r.Volumes[i].HotAdd != ""
+		isBlank := (!vd.Initialized && !vd.SourceLost) || r.Volumes[i].HotAdd != ""
 		isNew := isBlank || (!reported && !r.Volumes[i].Created)
 		upToDate, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}

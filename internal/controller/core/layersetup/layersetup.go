@@ -61,8 +61,16 @@ func PrepareVolume(
 			v.Parts = append(slices.Clone(v.Parts), model.VolumePart{Suffix: p.Suffix, Pool: pool})
 		}
 	}
-	v.Format = !initiator && s.get(keyFileSystem) != "" && initializesContent(w, d, vd, r, v)
+	v.Format = !initiator && HasFileSystem(w, d, vd, r, v) && initializesContent(w, d, vd, r, v)
 	return nil
+}
+
+// HasFileSystem reports whether a volume is to get a file system as its initial content.
+func HasFileSystem(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
+) bool {
+	s := newScope(w, d, vd, r, v)
+	return s.get(keyFileSystem) != ""
 }
 
 // initializesContent reports whether this replica creates the initial content of a new volume. Without DRBD,

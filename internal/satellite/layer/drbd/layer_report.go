@@ -51,6 +51,7 @@ func (v reportBuilder) output(plan Outcome) layer.Output {
 		}
 		if meta := v.o.Lower[n].Meta; meta.Found {
 			rep.CurrentUUID = meta.Current.String()
+			rep.NeverSynced = meta.wasNeverSynced(v.w.Resource.Nodes)
 		}
 		out.DRBDVolumes[n] = rep
 		if metaReady {

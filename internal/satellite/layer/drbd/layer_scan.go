@@ -140,7 +140,7 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 		}
 		d, exists := state.Devices[v.Number]
 		attached := exists && d.Disk != drbd.DiskDiskless
-		if attached && len(in.Resource.DRBD.Forget) == 0 && v.Grow == nil {
+		if attached && len(in.Resource.DRBD.Forget) == 0 && v.Grow == nil && !v.ReportNeverSynced {
 			continue
 		}
 		if err := p.inspectDisk(ctx, h, in, v, attached); err != nil {

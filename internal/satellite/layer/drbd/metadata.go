@@ -3,6 +3,7 @@ package drbd
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,6 +48,14 @@ func (m Metadata) NetKiB() int64 { return m.bmOffset >> 10 }
 
 // IsFresh reports whether the metadata was just created and has never been used.
 func (m Metadata) IsFresh() bool { return m.Found && m.NodeID < 0 && m.Current == drbd.JustCreated }
+
+// wasNeverSynced reports whether no resync to the disk has ever begun. The current UUID alone does not prove that,
+// because it may change only at the end. At the beginning, DRBD gives a bitmap UUID to each node ID that is not in use.
+func (m Metadata) wasNeverSynced(nodes []Node) bool {
+	bitmap, isKnown := m.Bitmap[drbd.MaxNodeID]
+	isUnused := !slices.ContainsFunc(nodes, func(n Node) bool { return n.NodeID == drbd.MaxNodeID })
+	return m.Current.WithoutRoleBit() == drbd.JustCreated && isKnown && isUnused && bitmap == 0
+}
 
 // Identity distinguishes different instances of metadata on the same device.
 type Identity struct {

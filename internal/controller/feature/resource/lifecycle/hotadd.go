@@ -249,12 +249,10 @@ func isStillBlank(w *model.World, r *model.Resource, number int) bool {
 }
 
 func setStage(tx *model.Tx, r *model.Resource, number int, stage model.HotAddStage) {
-	next := *r
-	next.Volumes = slices.Clone(r.Volumes)
-	v := &next.Volumes[slices.IndexFunc(r.Volumes, func(v model.Volume) bool { return v.Number == number })]
-	v.HotAdd = stage
-	if stage == "" && v.Start != "" {
-		v.Start = string(drbd.StartFull) // the disk may not exist yet
-	}
-	tx.PutResource(&next)
+	changeVolume(tx, r, number, func(v *model.Volume) {
+		v.HotAdd = stage
+		if stage == "" && v.Start != "" {
+			v.Start = string(drbd.StartFull) // the disk may not exist yet
+		}
+	})
 }

@@ -278,7 +278,7 @@ func resetGeneration(tx *model.Tx, d *model.Definition) *model.Definition {
 	next.Volumes = slices.Clone(d.Volumes)
 	for i := range next.Volumes {
 		v := &next.Volumes[i]
-		v.Initialized, v.Resize = false, nil
+		v.Initialized, v.StartsBlank, v.SourceLost, v.Resize = false, false, false, nil
 		v.Props = replica.WithProp(v.Props, drbdalloc.KeyWinner, "")
 		v.Props = replica.WithProp(v.Props, definition.KeyCurrentGI, definition.NewCurrentGI(tx))
 	}
