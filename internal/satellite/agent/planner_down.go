@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )
 
@@ -69,6 +71,9 @@ func (w *planner) planLayersDown(layers []scannedLayer, removing []link.Volume, 
 		}
 		out, err := w.planLayer(l, in)
 		if err != nil {
+			if refusal, ok := apierror.As(err); ok && refusal.Code.Number() == v1.FailInUse.Number() {
+				w.setInUse(true) // the refusal itself is reported only after its grace period
+			}
 			w.fail(err)
 			return nil
 		}

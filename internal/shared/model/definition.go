@@ -69,6 +69,8 @@ type Rollback struct {
 	// SafetySnapshot is the name of the snapshot that preserves the data from before the rollback. It is
 	// deleted once the new replicas exist.
 	SafetySnapshot string `json:",omitempty"`
+	// Stopping is set while the nodes remove the devices of the old replicas, which are not marked as deleted yet.
+	Stopping bool `json:",omitempty"`
 	// MissingReplicas lists the former replicas that have not been replaced yet.
 	MissingReplicas []Resource `json:",omitempty"`
 	// RestoredUUIDs lists the UUIDs of the replicas created from the snapshot. Only these replicas prove that

@@ -32,6 +32,7 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 		return out
 	}
 	out.Name, out.Group = d.Name, d.Group
+	out.Inactive = out.Inactive || (d.Rollback != nil && d.Rollback.Stopping)
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
 			out.Volumes = append(out.Volumes, volumeInstruction(w, d, vd, r, v))

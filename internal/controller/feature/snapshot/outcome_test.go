@@ -240,31 +240,3 @@ func TestEvacuationDoesNotBlockARollback(t *testing.T) {
 		c.ExpectData("aa", "before", "n1")
 	})
 }
-
-func TestCancelDoesNotDiscardWritesToAnOldReplica(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.NewSnapshotFixture(t, nil)
-		defer c.Close()
-		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
-		// The old replicas stay up until the one on n1 has been opened, for which it needs quorum.
-		staysUp := simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
-			if !p.After && p.Op == simhost.OpRun && slices.Contains(p.Cmd.Argv, "down") {
-				return simhost.Fault{Kind: simhost.Fail, Exit: 1}
-			}
-			return simhost.Fault{}
-		})
-		for n := range c.World().Nodes.All {
-			c.Node(n.Name).Machine.SetFaults(staysUp)
-		}
-		c.Must("POST", rollbackAA+"s1?wait=false", nil)
-		c.HoldOpen("n1")
-		for n := range c.World().Nodes.All {
-			if n.Name != "n1" {
-				c.Node(n.Name).Machine.SetFaults(nil)
-			}
-		}
-		time.Sleep(time.Minute) // simulated time
-		d, _ := c.World().Definitions.Get("aa")
-		c.ExpectRejected("POST", "/v1/operations/"+d.Rollback.Operation+"/cancel", nil, "has been opened")
-	})
-}

@@ -52,13 +52,19 @@ func ensureOperation(tx *model.Tx, d *model.Definition) *model.Definition {
 	return &next
 }
 
-// step deletes the replicas once the safety snapshot has been taken, and later recreates them. The operation
+// step stops the replicas once the safety snapshot has been taken, and later recreates them. The operation
 // is ended by advance.
 func step(tx *model.Tx, op *model.Operation, result *operation.EffectResult) (time.Duration, error) {
 	if result != nil {
 		return retryInterval, begin(tx, op, result)
 	}
-	if !op.Background && OldReplicasRemoved(tx.World, op.Resources[0]) {
+	if d, ok := tx.Definitions.Get(op.Resources[0]); ok && d.Rollback != nil && d.Deleting != nil {
+		if err := keepOpenedDisks(tx, d); err != nil {
+			return retryInterval, err
+		}
+	}
+	if now, _ := tx.Operations.Get(op.ID); !op.Background && now.Problem == nil &&
+		OldReplicasRemoved(tx.World, op.Resources[0]) {
 		operation.Update(tx, op.ID, func(op *model.Operation) { op.Background = true })
 	}
 	rcs, err := Continue(tx, op.Resources[0])
@@ -90,7 +96,7 @@ func begin(tx *model.Tx, op *model.Operation, result *operation.EffectResult) er
 	}
 	d, _ := tx.Definitions.Get(name)
 	safety, _ := tx.Snapshots.Get(name, op.Params.Rollback.Safety)
-	return removeReplicas(tx, d, s, safety, op.ID, result.InUse[model.Key(name)])
+	return stopReplicas(tx, d, s, safety, op.ID, result.InUse[model.Key(name)])
 }
 
 // cancel makes a rollback start again from its safety snapshot, provided that this cannot lose any writes.

@@ -51,6 +51,10 @@ func IsReversible(d *model.Definition) bool {
 // Cancel makes a reversible rollback start again from its safety snapshot. It fails if a replica that
 // already has the target's data is in use.
 func Cancel(tx *model.Tx, d *model.Definition) error {
+	if d.Rollback.Stopping {
+		abandon(tx, d, nil)
+		return nil
+	}
 	safety := &model.SnapshotDefinition{Name: d.Rollback.SafetySnapshot}
 	for r := range tx.Resources.Under(d.Name) {
 		if r.Deleting == nil && replica.IsInUse(tx.World, r) {

@@ -1,7 +1,7 @@
 // Package rollback is the workflow that reverts a resource to one of its snapshots:
 //
 //  1. A safety snapshot saves the current data.
-//  2. All replicas are deleted.
+//  2. All replicas are taken down, and then deleted. If one has been opened, the rollback fails; see opened.go.
 //  3. Replicas are created from the snapshot on the nodes that hold it, and the other replicas sync from
 //     them.
 //  4. The safety snapshot is deleted once the new replicas have their data.
@@ -131,9 +131,9 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 	return nil
 }
 
-// removeReplicas deletes all replicas of a resource after the safety snapshot has been taken. inUse lists the
+// stopReplicas takes down all replicas of a resource after the safety snapshot has been taken. inUse lists the
 // nodes on which the resource was in use at that time.
-func removeReplicas(
+func stopReplicas(
 	tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinition, operation string, inUse []string,
 ) error {
 	if err := Check(tx.World, d, s); err != nil {
@@ -151,14 +151,14 @@ func removeReplicas(
 				"Unmount it or stop the application that uses it.").Ref("Node", n.Node)
 		}
 	}
-	clearFailures(tx, d.Name)
-	deleteReplicas(tx, d, model.Rollback{Operation: operation, Snapshot: s.Name, SafetySnapshot: safety.Name})
-	// Doing this now lets the quotas refuse the rollback before anything is deleted.
-	_, err := alignVolumes(tx, d.Name, s)
-	return err
+	next := *d
+	next.Deleting = new(tx.Now)
+	next.Rollback = &model.Rollback{Operation: operation, Snapshot: s.Name, SafetySnapshot: safety.Name, Stopping: true}
+	tx.PutDefinition(&next)
+	return nil
 }
 
-// deleteReplicas starts the first phase of a rollback and records the replicas that must be recreated.
+// deleteReplicas deletes the replicas of a resource and records those that must be recreated.
 func deleteReplicas(tx *model.Tx, d *model.Definition, rollback model.Rollback) {
 	next, now := *d, tx.Now
 	rollback.MissingReplicas = slices.Clone(rollback.MissingReplicas)
@@ -190,12 +190,11 @@ func IsSnapshotNeeded(w *model.World, s *model.SnapshotDefinition) bool {
 
 // OldReplicasRemoved reports whether the old replicas of a rollback have been removed from all online nodes.
 func OldReplicasRemoved(w *model.World, definition string) bool {
-	for r := range w.Resources.Under(definition) {
-		if w.Online(r.Node) {
-			return false
-		}
+	d, ok := w.Definitions.Get(definition)
+	if !ok || d.Rollback == nil {
+		return true
 	}
-	return true
+	return !d.Rollback.Stopping && len(onlineNodes(w, d)) == 0
 }
 
 // recreateReplicas creates the replicas from the snapshot once the old replicas are gone, and later the
@@ -226,13 +225,13 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	d = resetGeneration(tx, d)
-	var restored []string
+	restored := slices.Clone(d.Rollback.RestoredUUIDs)
 	for _, n := range parts {
 		i := slices.IndexFunc(d.Rollback.MissingReplicas, func(r model.Resource) bool {
 			return model.Key(r.Node) == model.Key(n.Node) && r.Diskless == model.Diskful
 		})
-		if i < 0 {
-			continue // the node had no disk
+		if r, exists := tx.Resources.Get(d.Name, n.Node); i < 0 || (exists && r.Deleting == nil) {
+			continue // the node had no disk, or has kept it
 		}
 		rcs, err := restoring.CreateReplica(tx, restoring.Request{
 			Snapshot: s,
@@ -349,7 +348,10 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 // advance deletes the safety snapshot once the new replicas have all the data, and ends the rollback when no
 // replica is missing.
 func advance(tx *model.Tx, d *model.Definition) {
-	if d = forgetLostNodes(tx, ensureOperation(tx, d)); d.Rollback == nil || d.Deleting != nil {
+	if d = forgetLostNodes(tx, ensureOperation(tx, d)); d.Rollback != nil && d.Rollback.Stopping {
+		advanceStopping(tx, d)
+	}
+	if d.Rollback == nil || d.Deleting != nil {
 		return
 	}
 	next, rollback := *d, *d.Rollback

@@ -1,6 +1,8 @@
 package rollback
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -8,7 +10,8 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() operation.Workflow {
-	return operation.Workflow{Name: "finish rollbacks", Advance: advance, Waits: waits, Kinds: []operation.Kind{kind()}}
+	return operation.Workflow{Name: "finish rollbacks", Advance: advance, Waits: waits, Kinds: []operation.Kind{kind()},
+		DependsOnOnline: true}
 }
 
 func waits(w *model.World, d *model.Definition) []operation.Wait {
@@ -48,7 +51,7 @@ func waits(w *model.World, d *model.Definition) []operation.Wait {
 func onlineNodes(w *model.World, d *model.Definition) []string {
 	var out []string
 	for r := range w.Resources.Under(d.Name) {
-		if w.Online(r.Node) {
+		if w.Online(r.Node) && !slices.Contains(d.Rollback.RestoredUUIDs, r.UUID) {
 			out = append(out, r.Node)
 		}
 	}

@@ -1,0 +1,155 @@
+package rollback
+
+// A process can open a device at any time, also after the safety snapshot has found it unused. Its writes would be
+// deleted with the old replica, so the rollback fails instead. To keep that cheap, all nodes first remove their
+// devices, and nothing is deleted before they have. A plain volume has no device other than its storage, so it can
+// still be opened afterwards; its node then refuses the deletion.
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// advanceStopping deletes the replicas once no online node has their devices anymore.
+func advanceStopping(tx *model.Tx, d *model.Definition) {
+	isStopped := true
+	for r := range tx.Resources.Under(d.Name) {
+		if replica.IsOpen(tx.World, r) || snapshotting.MayBePrimary(tx.World, r) {
+			abandon(tx, d, openedError(d, usingNode(tx.World, r)))
+			return
+		}
+		isStopped = isStopped && (!tx.Online(r.Node) || hasStopped(tx.World, r)) && !isUnknown(tx.World, r.Node)
+	}
+	if !isStopped {
+		return
+	}
+	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Snapshot)
+	if !ok {
+		abandon(tx, d, failureError(d, "the snapshot no longer exists").Fix("Roll back to another snapshot."))
+		return
+	}
+	if _, err := alignVolumes(tx.Trial(), d.Name, s); err != nil {
+		abandon(tx, d, failureError(d, errorText(err)).Fix("Fix the cause, and repeat the command."))
+		return
+	}
+	rollback := *d.Rollback
+	rollback.Stopping = false
+	clearFailures(tx, d.Name)
+	deleteReplicas(tx, d, rollback)
+	_, _ = alignVolumes(tx, d.Name, s) // the trial has succeeded
+}
+
+// usingNode returns the node that uses a resource. The node of r may only have refused to disconnect from it.
+func usingNode(w *model.World, r *model.Resource) string {
+	for o := range w.Resources.Under(r.Definition) {
+		if replica.IsInUse(w, o) || snapshotting.MayBePrimary(w, o) {
+			return o.Node
+		}
+	}
+	return r.Node
+}
+
+// isUnknown reports whether a node has neither reported nor been found offline yet, as after a controller restart.
+func isUnknown(w *model.World, node string) bool {
+	if n, ok := w.Nodes.Get(node); ok && n.Evicted {
+		return false
+	}
+	st, known := w.NodeStatus.Get(node)
+	return !known || st.State == model.ConnConnected
+}
+
+// hasStopped accepts a failure if DRBD is down, because broken storage may be the reason for the rollback.
+func hasStopped(w *model.World, r *model.Resource) bool {
+	st, isFinished := replica.FinishedStatus(w, r)
+	return isFinished && (st.Progress != model.ProgressFailed || st.DRBD == nil || st.DRBD.Role == "")
+}
+
+func openedError(d *model.Definition, node string) *apierror.Error {
+	return rollbackError(d, &model.SnapshotDefinition{Name: d.Rollback.Snapshot}, v1.FailInUse,
+		"it has been opened on node '"+node+"' since the command started",
+		"Unmount it or stop the application that uses it, and repeat the command.").Ref("Node", node)
+}
+
+// abandon ends a rollback that has not deleted anything, so that the nodes bring the replicas up again.
+func abandon(tx *model.Tx, d *model.Definition, failure *apierror.Error) {
+	if safety, ok := tx.Snapshots.Get(d.Name, d.Rollback.SafetySnapshot); ok {
+		snapshotting.Abort(tx, safety)
+	}
+	next := *d
+	next.Deleting, next.Rollback = nil, nil
+	tx.PutDefinition(&next)
+	operation.Update(tx, d.Rollback.Operation, func(op *model.Operation) {
+		if op.Canceled = failure == nil; failure != nil {
+			op.Problem = new(failure.RC())
+		}
+	})
+	operation.End(tx, d.Rollback.Operation, nil)
+}
+
+// keepOpenedDisks cancels the deletion of the plain volumes that have been opened, and makes the rollback fail.
+// Whatever has been deleted by then returns from the safety snapshot.
+func keepOpenedDisks(tx *model.Tx, d *model.Definition) error {
+	opened := slices.DeleteFunc(slices.Collect(tx.Resources.Under(d.Name)), func(r *model.Resource) bool {
+		return r.Deleting == nil || len(r.Stack) > 1 || !hasRefused(tx.World, r)
+	})
+	safety, ok := tx.Snapshots.Get(d.Name, d.Rollback.SafetySnapshot)
+	// A cancellation is the user's consent to the loss of later writes.
+	isCanceled := ok && !IsReversible(d) && !HasFailed(safety)
+	if len(opened) == 0 || !ok || isCanceled {
+		return nil
+	}
+	if IsReversible(d) {
+		recordFailure(tx, d, openedError(d, opened[0].Node))
+	}
+	d, err := alignVolumes(tx, d.Name, safety)
+	if err != nil {
+		return err
+	}
+	next, rollback := *d, *d.Rollback
+	for _, r := range opened {
+		if err := undelete(tx, d, r, safety); err != nil {
+			return err
+		}
+		rollback.RestoredUUIDs = append(slices.Clone(rollback.RestoredUUIDs), r.UUID)
+	}
+	rollback.Snapshot, next.Rollback = safety.Name, &rollback
+	tx.PutDefinition(&next)
+	return nil
+}
+
+// hasRefused reports whether a node could not delete a replica for more than a moment, because it is open.
+func hasRefused(w *model.World, r *model.Resource) bool {
+	st, isFinished := replica.FinishedStatus(w, r)
+	return isFinished && st.Progress == model.ProgressFailed && replica.IsOpen(w, r)
+}
+
+// undelete cancels the deletion of a plain replica. Its node restores the volumes that it no longer has.
+func undelete(tx *model.Tx, d *model.Definition, r *model.Resource, safety *model.SnapshotDefinition) error {
+	trial, live := tx.Trial(), *d
+	live.Deleting = nil
+	trial.PutDefinition(&live)
+	trial.DeleteResource(d.Name, r.Node)
+	part, _ := safety.OnNode(r.Node)
+	request := restoring.Request{Snapshot: safety, To: &live}
+	if _, err := restoring.CreateReplica(trial, request, part, nil, r.Props); err != nil {
+		return err
+	}
+	restored, _ := trial.Resources.Get(d.Name, r.Node)
+	next := *r
+	next.Deleting, next.Volumes = nil, slices.Clone(restored.Volumes)
+	for i, v := range next.Volumes {
+		if old, exists := r.Volume(v.Number); exists {
+			old.From = v.From
+			next.Volumes[i] = old
+		}
+	}
+	tx.PutResource(&next)
+	return nil
+}
