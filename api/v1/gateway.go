@@ -14,8 +14,9 @@ type GatewayTarget struct {
 	Name string `json:"name,omitempty"`
 	// ServiceIPs lists addresses in CIDR notation. NFS and NVMe/TCP targets have their first address in
 	// ServiceIP, and need ServiceIPs only if they have several addresses.
-	ServiceIPs        []string `json:"service_ips,omitempty"`
-	ServiceIP         string   `json:"service_ip,omitempty"`
+	ServiceIPs []string `json:"service_ips,omitempty"`
+	ServiceIP  string   `json:"service_ip,omitempty"`
+	// AllowedInitiators lists iSCSI initiator names or NVMe host NQNs. If it is empty, every host is admitted.
 	AllowedInitiators []string `json:"allowed_initiators,omitzero"`
 	AllowedIPs        []string `json:"allowed_ips,omitzero"`
 	Username          string   `json:"username,omitempty"`

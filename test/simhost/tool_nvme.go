@@ -1,6 +1,7 @@
 package simhost
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -22,8 +23,7 @@ const (
 // Fabric connects NVMe targets and initiators.
 //
 // The model covers nvmet's configfs directories, device holders, connections that track the state of their
-// target, and one device per namespace that exposes the target's data. It does not cover multipath, access
-// control by host name or discovery.
+// target, and one device per namespace that exposes the target's data. It does not cover multipath or discovery.
 type Fabric struct {
 	net   *Network
 	nodes []*NVMe
@@ -41,7 +41,9 @@ type NVMe struct {
 }
 
 type nvmeConn struct {
-	nqn, address, service, transport string
+	nqn, address, service, transport, hostNQN string
+	// isLive is set while the connection is established. The target checks the host only when it connects.
+	isLive bool
 	// namespaces maps the IDs of the known namespaces to their device names.
 	namespaces map[string]string
 }
@@ -139,6 +141,7 @@ func (n *NVMe) mkdir(p string) hostio.Result {
 	switch kind {
 	case "subsystems":
 		n.m.files.mkdirAll(path.Join(p, "namespaces"))
+		n.m.files.mkdirAll(path.Join(p, "allowed_hosts"))
 	case "ports":
 		n.m.files.mkdirAll(path.Join(p, "subsystems"))
 	}
@@ -154,6 +157,8 @@ func (n *NVMe) tee(c hostio.Cmd) hostio.Result {
 	dir := path.Dir(p)
 	dev := n.m.findDevice(n.get(dir + "/device_path"))
 	switch base := path.Base(p); {
+	case base == "attr_allow_any_host" && value == "1" && len(n.m.files.names(dir+"/allowed_hosts")) > 0:
+		return fail(1, "tee: %s: Invalid argument", p)
 	case base == "enable" && value == "1" && dev == nil:
 		return fail(1, "tee: %s: No such file or directory", p)
 	case base == "enable" && dev != nil && value == "1":
@@ -172,6 +177,9 @@ func (n *NVMe) ln(c hostio.Cmd) hostio.Result {
 	target, p := c.Argv[2], c.Argv[3]
 	if n.m.files.at(target) == nil {
 		return fail(1, "ln: failed to create symbolic link '%s': No such file or directory", p)
+	}
+	if n.get(path.Dir(path.Dir(p))+"/attr_allow_any_host") == "1" {
+		return fail(1, "ln: failed to create symbolic link '%s': Invalid argument", p)
 	}
 	if err := n.m.files.link(p, n.m.files.newNode(p, 'l')); err != nil {
 		return fail(1, "ln: failed to create symbolic link '%s': %v", p, err)
@@ -195,7 +203,7 @@ func (n *NVMe) rmdir(c hostio.Cmd) hostio.Result {
 		return fail(1, "rmdir: failed to remove '%s': No such file or directory", p)
 	}
 	busy := n.get(p+"/enable") == "1"
-	for _, below := range []string{"subsystems", "namespaces"} {
+	for _, below := range []string{"subsystems", "namespaces", "allowed_hosts"} {
 		busy = busy || len(n.m.files.names(path.Join(p, below))) > 0
 	}
 	linked, _ := n.m.glob(nvmetDir + "/ports/*/subsystems/" + path.Base(p))
@@ -276,6 +284,7 @@ func (n *NVMe) nvme(c hostio.Cmd) hostio.Result {
 			address:    o["--traddr"],
 			service:    o["--trsvcid"],
 			transport:  o["--transport"],
+			hostNQN:    cmp.Or(o["--hostnqn"], "nqn.2026-01.org.example:"+n.m.name),
 			namespaces: map[string]string{},
 		}
 		if n.m.files.at(nvmeFabricsDev) == nil {
@@ -305,12 +314,17 @@ func (f *Fabric) target(from *NVMe, c *nvmeConn) *NVMe {
 		for _, l := range links {
 			p := path.Dir(path.Dir(l))
 			if n.get(p+"/addr_traddr") == c.address && n.get(p+"/addr_trsvcid") == c.service &&
-				n.get(p+"/addr_trtype") == c.transport {
+				n.get(p+"/addr_trtype") == c.transport && (c.isLive || n.admits(c)) {
 				return n
 			}
 		}
 	}
 	return nil
+}
+
+func (n *NVMe) admits(c *nvmeConn) bool {
+	dir := nvmetDir + "/subsystems/" + c.nqn
+	return n.get(dir+"/attr_allow_any_host") == "1" || n.m.files.at(dir+"/allowed_hosts/"+c.hostNQN) != nil
 }
 
 // settle updates all connections to the current state of their targets.
@@ -329,6 +343,8 @@ func (n *NVMe) syncConnection(id int, target *NVMe) {
 	n.put(dir+"/address", fmt.Sprintf("traddr=%s,trsvcid=%s,src_addr=10.0.0.9", c.address, c.service))
 	n.put(dir+"/transport", c.transport)
 	n.put(fmt.Sprintf("%s/nvme-subsys%d/subsysnqn", nvmeSubsysDir, id), c.nqn)
+	n.put(dir+"/hostnqn", c.hostNQN)
+	c.isLive = target != nil
 	if target == nil {
 		n.put(dir+"/state", "connecting")
 		return

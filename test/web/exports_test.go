@@ -86,7 +86,7 @@ func TestExportAccess(t *testing.T) {
 			"No client is allowed.")
 		wantText(t, submitForm(t, s, "/do/add-iscsi-export", exportInput("iqn.2026-01.com.example:vm")...),
 			"No client is allowed.")
-		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput("example:nvme:vm")...), "admits every host")
+		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput("example:nvme:vm")...), "No client is allowed.")
 		if s.World().Targets.Len() > 0 {
 			t.Fatal("an export was created without a choice of its clients")
 		}
@@ -108,6 +108,22 @@ func TestExportAccess(t *testing.T) {
 			got.Addresses[0] != "10.0.0.98/24" {
 			t.Errorf("the export is %+v", got)
 		}
+	})
+}
+
+func TestNVMeExportAccess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, stop := fixture.NewGateway(t)
+		defer stop()
+		const id, first, second = "example:nvme:vm", "nqn.2026-01.com.example:a", "nqn.2026-01.com.example:b"
+		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput(id, "clients", "iqn.a")...), "/etc/nvme/hostnqn")
+		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput(id, "clients", first)...),
+			succeeded, "--allowed-initiators "+first)
+		const edit = "/do/edit-export?kind=nvme-of&export=" + id
+		wantText(t, submitForm(t, s, edit, "clients", second), succeeded)
+		// A client that does not know the list must not remove it.
+		s.Must("PUT", "/api/v2/nvme-of/"+id, v1.GatewayTarget{ServiceIP: "10.0.0.98/24"})
+		wantText(t, visit(s, "GET", "/exports", nil).Body.String(), second)
 	})
 }
 

@@ -196,6 +196,10 @@ type NVMe struct {
 	// TargetUnidentified is set for an initiator while its target is being taken over from LINSTOR. The UUIDs
 	// of the namespaces are not known until then.
 	TargetUnidentified bool `json:"target_unidentified,omitempty"`
+	// Restrict makes a target admit only the host NQN that initiators derive from Identity, and Hosts: the names with
+	// which they are connected, which differ for a connection that an earlier version has made.
+	Restrict bool     `json:"restrict,omitempty"`
+	Hosts    []string `json:"hosts,omitempty"`
 }
 
 // Volume is a volume of a replica.
@@ -415,6 +419,8 @@ type LayerReport struct {
 	Suffix string `json:"suffix,omitempty"`
 	// Opened reports that a LUKS volume is unlocked.
 	Opened bool `json:"opened,omitempty"`
+	// HostNQN is the name with which an NVMe initiator is connected.
+	HostNQN string `json:"host_nqn,omitempty"`
 }
 
 // PlanRequest asks which steps the satellite would run for the set. It changes nothing.

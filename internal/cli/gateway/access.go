@@ -25,6 +25,8 @@ func (p protocol) accessOptions(s *args.Spec) {
 		s.Opt("--allowed-ips", "comma-separated networks that may mount the export; empty allows all")
 		s.Opt("--implementation", "NFS server; a cluster with several NFS targets needs ganesha").
 			Choose("kernel", "ganesha")
+	case client.GatewayNVMe:
+		s.Opt("--allowed-initiators", "comma-separated host NQNs that may connect; empty allows all")
 	}
 }
 
@@ -48,7 +50,7 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 		t.Name, t.AllowedIPs = id, list("allowed-ips")
 		warnIfWidened(c, t)
 	case client.GatewayNVMe:
-		t.NQN = id
+		t.NQN, t.AllowedInitiators = id, list("allowed-initiators")
 	}
 	return t, err
 }
@@ -67,12 +69,14 @@ func (p protocol) warnIfOpen(c *cli.Call, t v1.GatewayTarget) {
 	if !t.IsOpen() {
 		return
 	}
-	fix := "NVMe/TCP targets have no access control; use a separate network or a firewall."
+	var fix string
 	switch modify := "Restrict it with 'holdfast gateway " + p.name + " modify " + idOf(t); p.kind {
 	case client.GatewayISCSI:
 		fix = modify + " --allowed-initiators IQN --username USER --password'."
 	case client.GatewayNFS:
 		fix = modify + " --allowed-ips NETWORK'."
+	case client.GatewayNVMe:
+		fix = modify + " --allowed-initiators HOST_NQN'."
 	}
 	c.Warnf("Every host that can reach target '%s' can read and overwrite its data.\n%s", idOf(t), fix)
 }

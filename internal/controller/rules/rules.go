@@ -36,6 +36,7 @@ func All() []engine.Rule {
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
+		forEach("record the names of NVMe initiators", touchedDefinitions, recordHostNQNs),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),

@@ -28,5 +28,12 @@ func (e Export) UUID() string {
 	return uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s/%d", e.Identity, e.Volume)).String()
 }
 
+// Host returns the host NQN and the host ID with which the initiators of the resource connect. They all share them, so
+// that a new initiator does not have to wait for its target.
+func (e Export) Host() (nqn, id string) {
+	id = uuid.NewSHA1(uuid.NameSpaceOID, []byte(e.Identity+"/host")).String()
+	return "nqn.2014-08.org.nvmexpress:uuid:" + id, id
+}
+
 // NSID returns the namespace ID. Namespace IDs start at 1.
 func (e Export) NSID() int { return e.Volume + 1 }

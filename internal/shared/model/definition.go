@@ -251,6 +251,8 @@ type Resource struct {
 	// MayHaveFormerDisk is set while the replica is about to get a disk after the removal of its previous
 	// disk was canceled halfway. The previous disk may then still exist with its data.
 	MayHaveFormerDisk bool `json:",omitempty"`
+	// HostNQN is the name with which an NVMe initiator is connected; empty if its satellite has not reported one.
+	HostNQN string `json:",omitempty"`
 	// LayerIDs holds the identifiers of devices that were taken over from LINSTOR; see link.VolumeReport.
 	LayerIDs map[string]string `json:",omitempty"`
 }

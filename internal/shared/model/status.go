@@ -235,6 +235,8 @@ type LayerStatus struct {
 	Suffix string
 	// Opened is set if a LUKS volume is unlocked.
 	Opened bool
+	// HostNQN is the name with which an NVMe initiator is connected.
+	HostNQN string
 }
 
 // StorageKiB returns the reported size of the volume's backing storage, or 0 if none was reported.

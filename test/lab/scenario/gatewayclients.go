@@ -53,16 +53,17 @@ for i in $(seq 100); do dev=$(ls /dev/nvme*n1 2>/dev/null) && break; sleep 0.2; 
 func gatewayNVMe(ctx context.Context, t *testing.T, l *vm.Lab) { testFailover(ctx, t, l, nvmeAccess()) }
 
 func nvmeAccess() targetAccess {
-	const nqn = "example:nvme:disk"
+	const nqn, host = "example:nvme:disk", "nqn.2026-01.com.example:client"
+	const connect = "nvme connect -t tcp -a " + serviceIP + " -s 4420 -n " + nqn + " --reconnect-delay=2 --hostnqn="
 	return targetAccess{
 		protocol: "nvme",
 		id:       nqn,
 		resource: "disk",
 		port:     4420,
-		edit:     []string{"--service-ips", serviceIP + "/24,10.77.1.99/24"},
-		attach: "modprobe nvme-tcp; nvme connect -t tcp -a " + serviceIP + " -s 4420 -n " + nqn +
-			" --reconnect-delay=2" + nvmeDisk +
-			"mkfs.ext4 -q $dev && mount $dev /mnt",
+		options:  []string{"--allowed-initiators", host},
+		edit:     []string{"--allowed-initiators", host + "," + host + "2", "--service-ips", serviceIP + "/24,10.77.1.99/24"},
+		attach: "modprobe nvme-tcp; if " + connect + "nqn.2026-01.com.example:stranger; then exit 1; fi\n" +
+			connect + host + nvmeDisk + "mkfs.ext4 -q $dev && mount $dev /mnt",
 		identity: nvmeDisk + "cat /sys/class/block/$(basename $dev)/{wwid,uuid,nguid}",
 		size:     nvmeDisk + "nvme ns-rescan /dev/nvme0; echo $(($(blockdev --getsize64 $dev)>>20))",
 		detach:   "umount /mnt; nvme disconnect -n " + nqn,

@@ -24,6 +24,11 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 		t.Errorf("the initiator's device is %s", dev)
 	}
 	sum := createTestFile(ctx, t, initiator, dev, "/mnt", 16)
+	if _, err := l.Node(3).Shell(ctx, "modprobe nvme-tcp; nvme connect -t tcp -s 4420 -n LS-NVMe_vol -a "+
+		target.Addr(vm.NetA)); err == nil {
+		t.Error("a host that is not an initiator could connect")
+	}
+	mustShell(ctx, t, target, "dmesg | grep 'LS-NVMe_vol not allowed'")
 	c.restartSatellite(ctx, t, target)
 	c.restartSatellite(ctx, t, initiator)
 	checkSum(t, "after restarting the satellites",

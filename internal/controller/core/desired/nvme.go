@@ -57,7 +57,26 @@ func nvmeInstruction(w *model.World, d *model.Definition, r *model.Resource) *li
 		}
 	}
 	out.Address = nvmeAddress(w, d, target)
+	if !initiator {
+		out.Hosts, out.Restrict = connectedHosts(w, d)
+	}
 	return out
+}
+
+// connectedHosts returns the names with which the initiators are connected, and whether all of them are known. The
+// kernel keeps that name when it reconnects, so a target that did not admit it would end the I/O.
+func connectedHosts(w *model.World, d *model.Definition) (names []string, areKnown bool) {
+	for r := range w.Resources.Under(d.Name) {
+		switch {
+		case r.Diskless != model.NVMeInitiator: // not an initiator
+		case r.HostNQN != "":
+			names = append(names, r.HostNQN)
+		case r.Created != nil && !r.Inactive:
+			return nil, false
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), true
 }
 
 // layerIDs returns the identifiers of a replica's adopted devices. An initiator sees the devices of its target.

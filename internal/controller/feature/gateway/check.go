@@ -24,6 +24,7 @@ var (
 	nqnPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]*:nvme:([A-Za-z][A-Za-z0-9_-]+)$`)
 	// Initiator names have more formats than target names.
 	initiatorPattern = regexp.MustCompile(`^(iqn|eui|naa)\.[A-Za-z0-9][A-Za-z0-9.:-]*$`)
+	hostNQNPattern   = regexp.MustCompile(`^nqn\.[A-Za-z0-9][\w.:-]*$`)
 	secretPattern    = regexp.MustCompile(`^[A-Za-z0-9._:@%+=,/^][A-Za-z0-9._:@%+=,/^-]*$`)
 	pathPattern      = regexp.MustCompile(`^/?(?:[A-Za-z0-9_][A-Za-z0-9_.-]*/?)*$`)
 )
@@ -167,7 +168,7 @@ func (p protocol) checkProtocolFields(in *v1.GatewayTarget) error {
 	}{
 		{"iqn", in.IQN != "", iscsi}, {"nqn", in.NQN != "", p.kind == model.TargetNVMe}, {"name", in.Name != "", nfs},
 		{"service_ip", in.ServiceIP != "", !iscsi},
-		{"allowed_initiators", len(in.AllowedInitiators) > 0, iscsi}, {"allowed_ips", len(in.AllowedIPs) > 0, nfs},
+		{"allowed_initiators", len(in.AllowedInitiators) > 0, !nfs}, {"allowed_ips", len(in.AllowedIPs) > 0, nfs},
 		{"username", in.Username != "", iscsi}, {"password", in.Password != "", iscsi},
 	} {
 		if f.given && !f.allowed {
@@ -227,10 +228,14 @@ func checkServiceAddress(w *model.World, t *model.Target, field, text string) (s
 
 func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 	t.Allowed = nil
+	pattern, file := initiatorPattern, "/etc/iscsi/initiatorname.iscsi"
+	if p.kind == model.TargetNVMe {
+		pattern, file = hostNQNPattern, "/etc/nvme/hostnqn"
+	}
 	for _, i := range in.AllowedInitiators {
-		if !initiatorPattern.MatchString(i) || len(i) > maxNameLen {
+		if !pattern.MatchString(i) || len(i) > maxNameLen {
 			return invalidFieldError("allowed_initiators", fmt.Sprintf("'%s' is not a valid initiator name",
-				i), "See /etc/iscsi/initiatorname.iscsi on the client.")
+				i), "See %s on the client.", file)
 		}
 		t.Allowed = append(t.Allowed, i)
 	}

@@ -192,7 +192,7 @@ func (p protocol) modify(tx *model.Tx, r *route.Request, body *v1.GatewayTarget)
 		if len(in.ServiceIPs) == 0 && in.ServiceIP == "" {
 			in.ServiceIPs = t.Addresses
 		}
-		if in.AllowedInitiators == nil && p.kind == model.TargetISCSI {
+		if in.AllowedInitiators == nil && p.kind != model.TargetNFS {
 			in.AllowedInitiators = t.Allowed
 		}
 		if in.AllowedIPs == nil && p.kind == model.TargetNFS {

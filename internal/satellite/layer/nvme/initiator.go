@@ -20,9 +20,11 @@ func (p *planner) planInitiatorUp() error {
 			p.addStep(0, provider.EffectAttach, "load the NVMe initiator kernel module", "", "modprobe",
 				"nvme-"+p.settings.Transport)
 		}
+		hostNQN, hostID := provider.Export{NVMe: p.settings}.Host()
 		p.addStep(0, provider.EffectAttach, "connect to the NVMe target", "", "nvme", "connect",
 			"--transport="+p.settings.Transport,
-			"--traddr="+p.settings.Address, "--trsvcid="+strconv.Itoa(p.settings.Port), "--nqn="+p.settings.Subsystem)
+			"--traddr="+p.settings.Address, "--trsvcid="+strconv.Itoa(p.settings.Port), "--nqn="+p.settings.Subsystem,
+			"--hostnqn="+hostNQN, "--hostid="+hostID)
 		for i := range p.in.Volumes {
 			p.previewDevice(&p.in.Volumes[i])
 		}
@@ -32,7 +34,7 @@ func (p *planner) planInitiatorUp() error {
 		p.wait("The connection %s to the NVMe target %s is %s.", path.name, p.settings.Address, path.state)
 	}
 	for i := range p.in.Volumes {
-		if err := p.reportRemoteVolume(&p.in.Volumes[i], c); err != nil {
+		if err := p.reportRemoteVolume(&p.in.Volumes[i], c, path.hostNQN); err != nil {
 			return err
 		}
 	}
@@ -53,7 +55,7 @@ func (p *planner) findController(c *connection) (controller, bool) {
 	return controller{}, false
 }
 
-func (p *planner) reportRemoteVolume(v *link.Volume, c *connection) error {
+func (p *planner) reportRemoteVolume(v *link.Volume, c *connection, hostNQN string) error {
 	r, exists := c.namespaces[nsid(v.Number)]
 	if !exists {
 		p.wait("The NVMe target does not export volume %d yet.", v.Number)
@@ -84,6 +86,7 @@ func (p *planner) reportRemoteVolume(v *link.Volume, c *connection) error {
 		DevicePath: dev,
 		UsableKiB:  r.sizeKiB,
 		DiskState:  "Attached",
+		HostNQN:    hostNQN,
 	}
 	return nil
 }

@@ -264,6 +264,7 @@ func TestCommands(t *testing.T) {
 	record(p.initiator, p.input(true, false))
 	record(p.initiator, p.input(true, true))
 	record(p.target, p.input(false, true))
+	hostNQN, hostID := provider.Export{NVMe: &link.NVMe{Identity: testIdentity}}.Host()
 	const sub, port = configDir + "/subsystems/" + testNQN, configDir + "/ports/18500"
 	want := []string{
 		"modprobe nvmet <",
@@ -281,7 +282,8 @@ func TestCommands(t *testing.T) {
 		"tee " + port + "/addr_trsvcid < 4420",
 		"ln -s " + sub + " " + port + "/subsystems/" + testNQN + " <",
 		"modprobe nvme-tcp <",
-		"nvme connect --transport=tcp --traddr=10.0.0.1 --trsvcid=4420 --nqn=" + testNQN + " <",
+		"nvme connect --transport=tcp --traddr=10.0.0.1 --trsvcid=4420 --nqn=" + testNQN +
+			" --hostnqn=" + hostNQN + " --hostid=" + hostID + " <",
 		"nvme disconnect --nqn=" + testNQN + " <",
 		"rm " + port + "/subsystems/" + testNQN + " <",
 		"rmdir " + port + " <",

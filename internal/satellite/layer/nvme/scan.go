@@ -29,6 +29,8 @@ type scanResult struct {
 	// subsystems are the subsystems that this node exports, by name.
 	subsystems map[string]*subsystem
 	ports      map[int]*port
+	// hosts are the host NQNs that subsystems can admit.
+	hosts []string
 	// connected are the subsystems that this node is connected to, by name.
 	connected map[string]*connection
 }
@@ -36,6 +38,7 @@ type scanResult struct {
 type subsystem struct {
 	serial     string
 	anyHost    bool
+	hosts      []string
 	namespaces map[int]*namespace
 }
 
@@ -56,7 +59,7 @@ type connection struct {
 }
 
 // controller is an NVMe controller, that is, one path to a subsystem.
-type controller struct{ name, transport, address, service, state string }
+type controller struct{ name, transport, address, service, state, hostNQN string }
 
 // remoteNamespace is a namespace as an initiator sees it.
 type remoteNamespace struct {
@@ -101,7 +104,7 @@ func readAttributes(ctx context.Context, h hostio.Host, c hostio.Cmd) (map[strin
 
 var attributePattern = regexp.MustCompile(
 	`^(/.*?/(?:attr_serial|attr_allow_any_host|device_path|device_uuid|enable|addr_[a-z]+|` +
-		`subsysnqn|address|transport|state|nsid|uuid|size)):(.*)$`)
+		`subsysnqn|hostnqn|address|transport|state|nsid|uuid|size)):(.*)$`)
 
 // splitLine splits a FILE:VALUE line. It cannot split at the first colon, because subsystem names, which are
 // directory names, contain colons.
@@ -152,7 +155,29 @@ func (s *scanResult) readTargets(ctx context.Context, h hostio.Host) error {
 			enabled: v[dir+"/enable"] == "1",
 		}
 	}
+	if err := s.readHosts(ctx, h); err != nil {
+		return err
+	}
 	return s.readPorts(ctx, h, v)
+}
+
+func (s *scanResult) readHosts(ctx context.Context, h hostio.Host) error {
+	dirs, err := h.Glob(ctx, configDir+"/hosts/*")
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		s.hosts = append(s.hosts, path.Base(dir))
+	}
+	links, err := h.Glob(ctx, configDir+"/subsystems/*/allowed_hosts/*")
+	for _, l := range links {
+		sub := s.subsystems[path.Base(path.Dir(path.Dir(l)))]
+		if sub == nil {
+			return fmt.Errorf("%s changed during the scan", l)
+		}
+		sub.hosts = append(sub.hosts, path.Base(l))
+	}
+	return err
 }
 
 func (s *scanResult) readPorts(ctx context.Context, h hostio.Host, v map[string]string) error {
@@ -193,7 +218,7 @@ var blockDevicePattern = regexp.MustCompile(`^nvme\d+n\d+$`)
 func (s *scanResult) readInitiators(ctx context.Context, h hostio.Host) error {
 	var files []string
 	for _, pattern := range []string{controllerDir + "/nvme*/subsysnqn", controllerDir + "/nvme*/address",
-		controllerDir + "/nvme*/transport",
+		controllerDir + "/nvme*/transport", controllerDir + "/nvme*/hostnqn",
 		controllerDir + "/nvme*/state", controllerDir + "/nvme*/nvme*n*/nsid", controllerDir + "/nvme*/nvme*n*/uuid",
 		controllerDir + "/nvme*/nvme*n*/size",
 		subsystemDir + "/nvme-subsys*/subsysnqn", subsystemDir + "/nvme-subsys*/nvme*n*/nsid",
@@ -219,7 +244,7 @@ func (s *scanResult) readInitiators(ctx context.Context, h hostio.Host) error {
 			if strings.HasPrefix(dir, controllerDir+"/") {
 				a := parseAddress(v[dir+"/address"])
 				c.paths = append(c.paths, controller{path.Base(dir), v[dir+"/transport"], a["traddr"], a["trsvcid"],
-					v[dir+"/state"]})
+					v[dir+"/state"], v[dir+"/hostnqn"]})
 			}
 		case path.Base(f) == "nsid" && blockDevicePattern.MatchString(path.Base(dir)):
 			s.addNamespace(dir, v)

@@ -59,9 +59,7 @@ func (p *planner) planTargetUp() error {
 	if sub.serial != p.serial() {
 		p.writeAttribute(0, provider.EffectAttach, why, p.subsystemPath()+"/attr_serial", p.serial())
 	}
-	if !sub.anyHost {
-		p.writeAttribute(0, provider.EffectAttach, why, p.subsystemPath()+"/attr_allow_any_host", "1")
-	}
+	p.planAccess(sub)
 	for i := range p.in.Volumes {
 		p.planNamespaceUp(&p.in.Volumes[i], sub.namespaces[nsid(p.in.Volumes[i].Number)])
 	}
@@ -259,5 +257,6 @@ func (p *planner) planSubsystemDown(sub *subsystem) {
 			p.planNamespaceDown(n-1, sub.namespaces[n])
 		}
 	}
+	p.removeHosts(sub, nil)
 	p.addStep(0, provider.EffectDetach, "stop exporting the resource over NVMe", "", "rmdir", p.subsystemPath())
 }

@@ -67,11 +67,15 @@ func PortIDs(t *model.Target) (out []string) {
 func nvmeAgents(t *model.Target, dev devicePathFunc) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
 	blocks, addresses, unblocks := networkAgents(t, nvmePort)
-	out := slices.Concat(blocks, []agent{stateVolumeMountAgent(t, dev)}, addresses,
-		[]agent{{"nvmet-subsystem", "subsys", map[string]string{
-			"nqn":    t.ID,
-			"serial": hex.EncodeToString(serial[:8]),
-		}}})
+	subsystem := agent{"nvmet-subsystem", "subsys", map[string]string{
+		"nqn":    t.ID,
+		"serial": hex.EncodeToString(serial[:8]),
+	}}
+	// An empty parameter would change the files of existing targets, and so restart them.
+	if len(t.Allowed) > 0 {
+		subsystem.params["allowed_initiators"] = strings.Join(t.Allowed, " ")
+	}
+	out := slices.Concat(blocks, []agent{stateVolumeMountAgent(t, dev)}, addresses, []agent{subsystem})
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue

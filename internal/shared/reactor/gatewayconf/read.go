@@ -79,7 +79,7 @@ func readAgent(t *model.Target, a *reactor.Agent) {
 		v := findOrAddVolume(t, a.Param("lun"))
 		v.Device, v.Identity, v.Product = a.Param("path"), a.Param("scsi_sn"), a.Param("product_id")
 	case "nvmet-subsystem":
-		t.ID = a.Param("nqn")
+		t.ID, t.Allowed = a.Param("nqn"), strings.Fields(a.Param("allowed_initiators"))
 	case "nvmet-namespace":
 		v := findOrAddVolume(t, a.Param("namespace_id"))
 		v.Device, v.Identity = a.Param("backing_path"), a.Param("uuid")

@@ -26,10 +26,8 @@ func accessFields(kind model.TargetKind) []Field {
 		clients.Help = "Networks, separated by commas, such as 10.0.0.0/24; a single host is 10.0.0.5/32"
 	case model.TargetISCSI:
 		clients.Help = "Initiator names, separated by commas; see /etc/iscsi/initiatorname.iscsi on each client"
-	default:
-		access.Value, access.Options = "", []Option{{"", "select to confirm"}, everyone}
-		access.Help = "NVMe/TCP exports have no list of allowed clients. Use a separate network or a firewall."
-		return []Field{access}
+	case model.TargetNVMe:
+		clients.Help = "Host NQNs, separated by commas; see /etc/nvme/hostnqn on each client"
 	}
 	return []Field{access, clients}
 }
@@ -39,15 +37,13 @@ func (o *options) setClients(kind model.TargetKind, t *v1.GatewayTarget) {
 	clients, isOpen := splitList(o.values.Get("clients")), o.values.Get("access") == accessEveryone
 	reject := func(field, message string) { o.invalid = append(o.invalid, FieldError{field, message}) }
 	switch {
-	case kind == model.TargetNVMe && (!isOpen || len(clients) > 0):
-		reject("access", "An NVMe/TCP export admits every host. Select that, or use iSCSI to restrict the clients.")
 	case isOpen && len(clients) > 0:
 		reject("clients", "The list has no effect if every host has access. Empty it, or change the access.")
 	case !isOpen && len(clients) == 0:
 		reject("clients", "No client is allowed. Enter at least one, or give every host access.")
-	case kind == model.TargetISCSI:
+	case kind != model.TargetNFS:
 		t.AllowedInitiators, o.args = clients, append(o.args, "--allowed-initiators", strings.Join(clients, ","))
-	case kind == model.TargetNFS:
+	default:
 		t.AllowedIPs, o.args = clients, append(o.args, "--allowed-ips", strings.Join(clients, ","))
 		for _, text := range t.WidenedClients() {
 			reject("clients", text)
@@ -118,9 +114,6 @@ func editExportFields(f Facts, v url.Values) []Field {
 	}
 	out = append(out, Field{Name: "service-ips", Label: "Service addresses", Kind: "text",
 		Value: strings.Join(t.Addresses, ", "), Help: "With prefix length, separated by commas"})
-	if t.Kind == model.TargetNVMe {
-		return editFields(out...)
-	}
 	access := accessFields(t.Kind)
 	access[1].Value = strings.Join(t.Allowed, ", ")
 	if len(t.Allowed) == 0 {

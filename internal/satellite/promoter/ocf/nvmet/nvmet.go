@@ -10,8 +10,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/configfs"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -44,7 +46,7 @@ func objectOf(a *reactor.Agent) nvmetObject {
 	}
 	nqn, namespaceID, portID := a.Param("nqn"), cmp.Or(a.Param("namespace_id"), "1"), cmp.Or(a.Param("port_id"), "0")
 	switch {
-	case a.Type == "nvmet-subsystem" && supported([]string{nqn}, "nqn", "serial"):
+	case a.Type == "nvmet-subsystem" && supported(append(allowedHosts(a), nqn), "nqn", "serial", "allowed_initiators"):
 		return subsystem{root + "/subsystems/" + nqn, a}
 	case a.Type == "nvmet-namespace" && supported([]string{nqn, namespaceID}, "nqn", "namespace_id", "backing_path",
 		"uuid", "nguid"):
@@ -95,22 +97,54 @@ type subsystem struct {
 }
 
 func (s subsystem) isRunning(t *configfs.Tree) bool {
-	return t.Get(s.dir+"/attr_allow_any_host") == "1"
+	want := allowedHosts(s.Agent)
+	return (t.Get(s.dir+"/attr_allow_any_host") == "1") == (len(want) == 0) && slices.Equal(s.hosts(t), want)
+}
+
+// allowedHosts returns the sorted host NQNs that may connect. If there is none, every host may.
+func allowedHosts(a *reactor.Agent) []string {
+	return slices.Compact(slices.Sorted(strings.FieldsSeq(a.Param("allowed_initiators"))))
+}
+
+func (s subsystem) hosts(t *configfs.Tree) (names []string) {
+	for _, link := range t.List(s.dir + "/allowed_hosts/*") {
+		names = append(names, path.Base(link))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// removeHosts leaves their directories, which other subsystems may share and which grant nothing.
+func (s subsystem) removeHosts(t *configfs.Tree) {
+	for _, name := range s.hosts(t) {
+		t.Unlink(s.dir + "/allowed_hosts/" + name)
+	}
 }
 
 func (s subsystem) start(t *configfs.Tree) {
 	if s.isRunning(t) {
 		return
 	}
+	s.removeHosts(t)
 	t.Mkdir(s.dir)
 	if serial := s.Param("serial"); serial != "" {
 		t.Set(s.dir+"/attr_serial", serial)
 	}
-	t.Set(s.dir+"/attr_allow_any_host", "1")
+	hosts := allowedHosts(s.Agent)
+	if len(hosts) == 0 {
+		t.Set(s.dir+"/attr_allow_any_host", "1")
+		return
+	}
+	t.Set(s.dir+"/attr_allow_any_host", "0")
+	for _, name := range hosts {
+		t.Mkdir(root + "/hosts/" + name)
+		t.Link(root+"/hosts/"+name, s.dir+"/allowed_hosts", name)
+	}
 }
 
 func (s subsystem) stop(t *configfs.Tree) {
 	if t.Has(s.dir) {
+		s.removeHosts(t)
 		t.Rmdir(s.dir)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -105,6 +106,27 @@ func TestTargetLifecycle(t *testing.T) {
 	}
 }
 
+func TestAllowedHosts(t *testing.T) {
+	k := fakeKernel{paths: map[string]string{}}
+	const dir = root + "/subsystems/a"
+	for _, tc := range []struct{ hosts, anyHost string }{{"", "1"}, {"h1 h2", "0"}, {"h2", "0"}, {"", "1"}} {
+		a := agent("subsystem", "nqn=a", "allowed_initiators="+tc.hosts)
+		if running, _ := IsRunning(t.Context(), k, a, ""); running {
+			t.Errorf("other hosts than %q count as running", tc.hosts)
+		}
+		if err := Start(t.Context(), k, a, ""); err != nil {
+			t.Fatal(err)
+		}
+		links, _ := k.Glob(t.Context(), dir+"/allowed_hosts/*")
+		slices.Sort(links)
+		got := strings.ReplaceAll(strings.Join(links, " "), dir+"/allowed_hosts/", "")
+		running, _ := IsRunning(t.Context(), k, a, "")
+		if got != tc.hosts || k.paths[dir+"/attr_allow_any_host"] != tc.anyHost || !running {
+			t.Errorf("for the hosts %q, the kernel has %v (running: %v)", tc.hosts, k.paths, running)
+		}
+	}
+}
+
 func TestForeignObjectsAreKept(t *testing.T) {
 	k := startTarget(t)
 	before := maps.Clone(k.paths)
@@ -125,11 +147,13 @@ func TestUnsupportedConfigurations(t *testing.T) {
 	for a, want := range map[*reactor.Agent]bool{
 		targetAgents()[0]: true,
 		nil:               false,
-		agent("subsystem", "nqn=a", "allowed_initiators=b"): false,
-		agent("subsystem", "nqn=../ports/1"):                false,
-		agent("subsystem", "nqn=*"):                         false,
-		agent("subsystem"):                                  false,
-		agent("port", "nqns=a b"):                           false,
+		agent("subsystem", "nqn=a", "allowed_initiators=b"):      true,
+		agent("subsystem", "nqn=a", "allowed_initiators=b ../c"): false,
+		agent("subsystem", "nqn=a", "unknown=b"):                 false,
+		agent("subsystem", "nqn=../ports/1"):                     false,
+		agent("subsystem", "nqn=*"):                              false,
+		agent("subsystem"):                                       false,
+		agent("port", "nqns=a b"):                                false,
 	} {
 		if handled, err := Handles(t.Context(), k, a); handled != want || err != nil {
 			t.Errorf("%v: %v, %v", a, handled, err)
