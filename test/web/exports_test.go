@@ -116,14 +116,14 @@ func TestNVMeExportAccess(t *testing.T) {
 		s, stop := fixture.NewGateway(t)
 		defer stop()
 		const id, first, second = "example:nvme:vm", "nqn.2026-01.com.example:a", "nqn.2026-01.com.example:b"
-		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput(id, "clients", "iqn.a")...), "/etc/nvme/hostnqn")
+		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput(id, "clients", "iqn.a")...), "not a valid")
 		wantText(t, submitForm(t, s, "/do/add-nvme-export", exportInput(id, "clients", first)...),
 			succeeded, "--allowed-initiators "+first)
 		const edit = "/do/edit-export?kind=nvme-of&export=" + id
 		wantText(t, submitForm(t, s, edit, "clients", second), succeeded)
 		// A client that does not know the list must not remove it.
-		s.Must("PUT", "/api/v2/nvme-of/"+id, v1.GatewayTarget{ServiceIP: "10.0.0.98/24"})
-		wantText(t, visit(s, "GET", "/exports", nil).Body.String(), second)
+		s.Call("PUT", "/api/v2/nvme-of/"+id, v1.GatewayTarget{ServiceIP: "10.0.0.98/24"})
+		wantText(t, visit(s, "GET", "/exports", nil).Body.String(), second, "10.0.0.98")
 	})
 }
 

@@ -57,7 +57,9 @@ func TestNVMeTargetAdmitsOnlyItsInitiators(t *testing.T) {
 func TestNVMeConnectionOfAnEarlierVersionSurvives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newNVMePair(t)
-		c.Node("n2").Stop()
+		satellite := c.Node("n2")
+		satellite.Stop()
+		satellite.Machine.Restart() // only the satellite is down
 		c.waitUntilIdle()
 		if _, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
 			r, _ := tx.Resources.Get("vol", "n2")
@@ -73,10 +75,11 @@ func TestNVMeConnectionOfAnEarlierVersionSurvives(t *testing.T) {
 		if c.run("n2", "nvme disconnect --nqn=LS-NVMe_vol"); !c.connectByHand("n2") {
 			t.Fatal("an initiator whose name is unknown was refused")
 		}
-		c.Node("n2").Start(c.Logger())
+		satellite.Start(c.Logger())
 		c.waitUntilIdle()
 		c.expectLive("after the upgrade")
-		c.Node("n2").Stop()
+		satellite.Stop()
+		satellite.Machine.Restart()
 		c.Reboot("n1")
 		c.waitUntilIdle()
 		c.expectLive("after a reboot of the target")

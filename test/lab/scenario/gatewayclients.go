@@ -61,7 +61,8 @@ func nvmeAccess() targetAccess {
 		resource: "disk",
 		port:     4420,
 		options:  []string{"--allowed-initiators", host},
-		edit:     []string{"--allowed-initiators", host + "," + host + "2", "--service-ips", serviceIP + "/24,10.77.1.99/24"},
+		edit: []string{"--allowed-initiators", host + "," + host + "2",
+			"--service-ips", serviceIP + "/24,10.77.1.99/24"},
 		attach: "modprobe nvme-tcp; if " + connect + "nqn.2026-01.com.example:stranger; then exit 1; fi\n" +
 			connect + host + nvmeDisk + "mkfs.ext4 -q $dev && mount $dev /mnt",
 		identity: nvmeDisk + "cat /sys/class/block/$(basename $dev)/{wwid,uuid,nguid}",

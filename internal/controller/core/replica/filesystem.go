@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -28,6 +29,13 @@ func CheckFileSystems(tx *model.Tx) error {
 		}
 	}
 	return nil
+}
+
+// HasFileSystem reports whether a volume is to get a file system as its initial content.
+func HasFileSystem(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
+) bool {
+	return layersetup.HasFileSystem(w, d, vd, r, v)
 }
 
 func wasGranted(base *model.World, r *model.Resource, number int) bool {

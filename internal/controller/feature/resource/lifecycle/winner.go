@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -102,7 +101,7 @@ func initializeAgain(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 		setStage(tx, r, vd.Number, model.HotAddBlank)
 	}
 	changeVolume(tx, disks[0], vd.Number, func(v *model.Volume) {
-		v.HotAdd, v.Format = model.HotAddInitialize, layersetup.HasFileSystem(tx.World, d, vd, disks[0], v)
+		v.HotAdd, v.Format = model.HotAddInitialize, replica.HasFileSystem(tx.World, d, vd, disks[0], v)
 	})
 	replaceWinner(tx, d, vd, disks[0])
 }

@@ -86,7 +86,8 @@ func abandon(tx *model.Tx, d *model.Definition, failure *apierror.Error) {
 	next.Deleting, next.Rollback = nil, nil
 	tx.PutDefinition(&next)
 	operation.Update(tx, d.Rollback.Operation, func(op *model.Operation) {
-		if op.Canceled = failure == nil; failure != nil {
+		op.Canceled = failure == nil
+		if failure != nil {
 			op.Problem = new(failure.RC())
 		}
 	})
