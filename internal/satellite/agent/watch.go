@@ -47,13 +47,15 @@ type eventBatch struct {
 	mu    sync.Mutex
 	names map[string]bool
 	timer *time.Timer
+	// generation is that of the last event, so that a scan that has started since then is not repeated.
+	generation uint64
 }
 
 // add records that a resource has changed. An empty name stands for all resources.
 func (batch *eventBatch) add(resource string) {
 	batch.mu.Lock()
 	defer batch.mu.Unlock()
-	batch.names[resource] = true
+	batch.names[resource], batch.generation = true, batch.layer.invalidate()
 	if batch.timer == nil {
 		batch.timer = time.AfterFunc(eventDelay, batch.flush)
 	}
@@ -67,16 +69,15 @@ func (batch *eventBatch) stop() {
 	}
 }
 
-// flush queues the changed resources and requires a new scan of the layer for them.
+// flush queues the changed resources and requires a scan of the layer that is newer than their events.
 func (batch *eventBatch) flush() {
 	batch.mu.Lock()
-	names := batch.names
+	names, generation := batch.names, batch.generation
 	batch.names, batch.timer = map[string]bool{}, nil
 	batch.mu.Unlock()
 	a := batch.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	generation := batch.layer.invalidate()
 	for name, it := range a.items {
 		changed := names[name] || names[""]
 		if it.forgotten || !changed || !a.usesLayer(it, batch.layer) {
@@ -84,9 +85,7 @@ func (batch *eventBatch) flush() {
 		}
 		next := freshness{batch.layer.scanner: generation}
 		for s, v := range it.freshness {
-			if s != batch.layer.scanner {
-				next[s] = v
-			}
+			next[s] = max(next[s], v)
 		}
 		it.freshness = next
 		if pause := time.Until(it.cooldownUntil); pause > 0 && !it.running && !it.queued {

@@ -16,13 +16,13 @@ import (
 
 // spawnAgainstScript compares the duration of a three-replica spawn with a plain script that runs the same
 // commands on all three VMs in parallel. After each spawn, the resource is deleted and the script recreates
-// it with the same names and numbers.
+// it with the same names and numbers. Finally, it counts the programs that a spawn starts.
 func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const runs = 5
 	l.SatelliteArgs("--log-level", "DEBUG")
 	defer l.SatelliteArgs()
 	c := bringUpReplicated(ctx, t, l)
-	var product, bare []time.Duration
+	var product, bare, connected []time.Duration
 	for run := range runs + 1 {
 		name := fmt.Sprintf("bench%d", run)
 		from := make([]int, len(l.Nodes()))
@@ -41,21 +41,15 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}
 		c.runCLI(ctx, t, "resource-definition", "delete", name)
 		c.awaitDisks(ctx, t, name, "", "", "")
-		start := time.Now()
-		noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
-			_, err := n.Shell(ctx, scripts[n.Name()])
-			return err
-		}))
-		scriptTook := time.Since(start)
-		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
-		shellOnAll(ctx, t, l, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+
-			name+"_00000")
+		scriptTook := c.timeCreation(ctx, t, name, scripts, "")
+		connectedTook := c.timeCreation(ctx, t, name, scripts, "\ndrbdsetup wait-connect-resource "+name)
 		if run == 0 {
 			continue // caches are cold
 		}
 		t.Logf("run %d: product %s, script %s, at most %d commands on a node",
 			run, took.Round(time.Millisecond), scriptTook.Round(time.Millisecond), count)
 		product, bare = append(product, took), append(bare, scriptTook)
+		connected = append(connected, connectedTook)
 	}
 	slices.Sort(product)
 	slices.Sort(bare)
@@ -63,6 +57,27 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Logf("three-replica spawn: product %s, script %s, ratio %.2f",
 		p.Round(time.Millisecond), b.Round(time.Millisecond), float64(p)/float64(b))
 	speed.AtMost(t, "duration of a spawn relative to the script", float64(p)/float64(b), 1.1)
+	slices.Sort(connected)
+	t.Logf("a script that also waits for the connections, as a spawn does: %s, ratio %.2f",
+		connected[runs/2].Round(time.Millisecond), float64(p)/float64(connected[runs/2]))
+	c.checkProgramsOfCreation(ctx, t)
+}
+
+// timeCreation measures the scripts of the nodes, each followed by ending, and removes the resource that they create.
+func (c cluster) timeCreation(
+	ctx context.Context, t *testing.T, name string, scripts map[string]string, ending string,
+) time.Duration {
+	t.Helper()
+	start := time.Now()
+	noError(t, c.lab.Each(ctx, func(ctx context.Context, n *vm.Node) error {
+		_, err := n.Shell(ctx, scripts[n.Name()]+ending)
+		return err
+	}))
+	took := time.Since(start)
+	c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
+	shellOnAll(ctx, t, c.lab, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+
+		name+"_00000")
+	return took
 }
 
 // post returns a shell script that sends an API request without starting a process, so that the client's
@@ -90,12 +105,15 @@ func timeScript(ctx context.Context, t *testing.T, n *vm.Node, text string) time
 
 var commandField = regexp.MustCompile(`msg=command command=("(?:[^"\\]|\\.)*"|\S+) took=\S+ exit=(-?\d+)`)
 
+// periodicCommand matches what a satellite runs on a timer. It would only slow the script down.
+var periodicCommand = regexp.MustCompile(`^"(smartctl|dmsetup status) `)
+
 // commandLines returns the commands that a satellite has run, in shell syntax.
 func commandLines(ctx context.Context, n *vm.Node) []string {
 	var out []string
 	for line := range strings.Lines(n.DaemonLog(ctx, vm.BinarySatellite, 1<<20)) {
 		m := commandField.FindStringSubmatch(line)
-		if m == nil {
+		if m == nil || periodicCommand.MatchString(m[1]) {
 			continue
 		}
 		text := m[1]
