@@ -70,6 +70,7 @@ func All() []Scenario {
 			Run: staleDiskActivatedFirst},
 		{Name: "replicated/last-uptodate-deleted", Modules: drbd, Binaries: true, Run: lastUpToDateDeleted},
 		{Name: "replicated/last-uptodate-lost", Modules: drbd, Binaries: true, Run: lastUpToDateLost},
+		{Name: "replicated/initial-source-lost", Modules: drbd, Binaries: true, Run: initialSourceLost},
 		{Name: "replicated/former-disk", Modules: drbd, Binaries: true, Run: formerDisk},
 		{Name: "replicated/former-diskless", Modules: drbd, Binaries: true, Run: formerDiskless},
 		{
@@ -140,6 +141,7 @@ func snapshotScenarios(drbd []string) []Scenario {
 	return []Scenario{
 		{Name: "snapshots/three-volumes-under-load", Modules: drbd, Binaries: true, Run: snapshotUnderLoad},
 		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
+		{Name: "snapshots/opened-during-rollback", Modules: drbd, Binaries: true, Run: openedDuringRollback},
 		{Name: "snapshots/rollback-after-growth", Modules: drbd, Binaries: true, Run: rollbackAfterGrowth},
 		{Name: "snapshots/second-sync-source", Nodes: 4, Modules: drbd, Binaries: true, Run: secondSyncSource},
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
