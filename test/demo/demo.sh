@@ -26,8 +26,6 @@ step() { printf '\n%d. %s\n' $((++steps)) "$*"; }
 note() { printf '   %s\n' "$@"; }
 die() { printf 'demo: %s\n' "$1" >&2; shift; for l in "$@"; do printf '      %s\n' "$l" >&2; done; exit 1; }
 show() { note "\$ $*"; "$@" | sed 's/^/   /'; }
-# The demo's satellite does not start at boot, so what the command says about a boot does not apply.
-show_without_boot() { show "$@" | sed 's/ It is [a-z ]* at boot\.//'; }
 quiet() { local out; out=$("$@" 2>&1) || die "'$*' failed; clean up with 'make demo-down'" "$out"; }
 taken() { (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }
 
@@ -153,17 +151,17 @@ real_volume() {
   show holdfast volume create files 128M --group real
   # With DRBD, this host could otherwise be chosen as a peer of the simulated nodes.
   [ ! -e /proc/drbd ] || quiet holdfast node set-property $real_node AutoplaceTarget false
-  show_without_boot holdfast volume mount files "$mnt"
+  show holdfast volume mount files "$mnt"
   for n in 1 2 3; do head -c 8M /dev/urandom >"$mnt/file$n"; done
   (cd "$mnt" && sha256sum file?) >"$real/checksums"
   note "Wrote three files with 8 MiB of random data each."
-  [ -e "$real/pool.img" ] || show_without_boot holdfast volume unmount files
+  [ -e "$real/pool.img" ] || show holdfast volume unmount files
   note '$ holdfast snapshot create files before'; quiet holdfast snapshot create files before
-  [ -e "$real/pool.img" ] || show_without_boot holdfast volume mount files "$mnt"
+  [ -e "$real/pool.img" ] || show holdfast volume mount files "$mnt"
   show rm "$mnt"/file?
-  show_without_boot holdfast volume unmount files
+  show holdfast volume unmount files
   show holdfast snapshot restore files before --yes
-  show_without_boot holdfast volume mount files "$mnt"
+  show holdfast volume mount files "$mnt"
   (cd "$mnt" && show sha256sum --check "$real/checksums")
   printf 'export HOLDFAST_SATELLITE_STATE_DIRECTORY=%q\n' "$real/state" >>"$dir/env"
   touch "$real/done"

@@ -43,7 +43,7 @@ func list() *cli.Command {
 			}, nil, func(l v1.RemoteList) error {
 				t := c.Table().Columns("Name", "Type", "Info")
 				for _, r := range l.S3Remotes {
-					info := append([]string{fmt.Sprintf("%s.%s/%s", r.Region, r.Endpoint, r.Bucket)}, r.Features()...)
+					info := append([]string{s3Address(c, r)}, r.Features()...)
 					t.TextRow(r.RemoteName, "S3", strings.Join(info, ", "))
 				}
 				for _, r := range l.LinstorRemotes {
@@ -56,6 +56,14 @@ func list() *cli.Command {
 			})
 		},
 	}
+}
+
+// s3Address describes where a bucket is. LINSTOR's format is not an address, and is unreadable with a scheme.
+func s3Address(c *cli.Call, r v1.S3Remote) string {
+	if c.IsLinstor() {
+		return fmt.Sprintf("%s.%s/%s", r.Region, r.Endpoint, r.Bucket)
+	}
+	return fmt.Sprintf("%s/%s, region %s", strings.TrimSuffix(r.Endpoint, "/"), r.Bucket, r.Region)
 }
 
 func remove() *cli.Command {

@@ -66,10 +66,20 @@ func openTable(node string, load func([]string) (*config.Satellite, error)) (Tab
 	return NewTable(s.StateDir, newHost())
 }
 
+// ifService returns a statement about the next boot, unless the caller has selected another satellite than the
+// installed service, as the demo does. Nothing may start that one.
+func ifService(statement string) string {
+	if os.Getenv("HOLDFAST_SATELLITE_STATE_DIRECTORY") != "" {
+		return ""
+	}
+	return statement
+}
+
 func (t Table) run(ctx context.Context, st daemon.Streams, command string, e Entry) (err error) {
 	if command == UnmountCommand {
 		if e, err = t.Unmount(ctx, e); err == nil {
-			fmt.Fprintf(st.Out, "Unmounted '%s' from %s. It is no longer mounted at boot.\n", e.Resource, e.Dir)
+			fmt.Fprintf(st.Out, "Unmounted '%s' from %s.%s\n", e.Resource, e.Dir,
+				ifService(" It is no longer mounted at boot."))
 		}
 		return err
 	}
@@ -94,7 +104,7 @@ func (t Table) run(ctx context.Context, st daemon.Streams, command string, e Ent
 	if err != nil {
 		return err
 	}
-	again := " It is mounted again at boot."
+	again := ifService(" It is mounted again at boot.")
 	if !e.AtBoot {
 		again = ""
 		fmt.Fprintln(st.Err, "Warning: It is not mounted at boot, because without DRBD this host cannot know "+

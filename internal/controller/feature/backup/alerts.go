@@ -79,7 +79,11 @@ func checkFailedBackups(f *health.Collector) {
 		}
 	}
 	for key, t := range newest {
-		if t.Problem == "" || t.FoundDamage {
+		// A restore test includes a verification.
+		test := newest[model.Key(string(model.TransferRestoreTest), t.Remote, t.Definition)]
+		isRetested := t.Kind == model.TransferVerify && test != nil && test.Problem == "" &&
+			test.Requested.After(t.Requested)
+		if t.Problem == "" || t.FoundDamage || isRetested {
 			continue
 		}
 		alert := v1.Alert{

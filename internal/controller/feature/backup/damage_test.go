@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,7 +97,11 @@ func TestDamageClearedOnlyByVerification(t *testing.T) {
 		full, inc := c.BackUp(v1.BackupCreate{RscName: "aa"}), c.BackUp(v1.BackupCreate{RscName: "aa"})
 		verify := func(b v1.Backup, wantIntact bool) {
 			t.Helper()
-			c.Must("POST", clustertest.BackupsPath+"/verify", v1.BackupVerify{LastBackup: b.ID})
+			for _, rc := range c.Must("POST", clustertest.BackupsPath+"/verify", v1.BackupVerify{LastBackup: b.ID}) {
+				if wantIntact && strings.Contains(rc.Message, "damaged") {
+					t.Errorf("a verification that passes warns: %s", rc.Message)
+				}
+			}
 			time.Sleep(time.Minute) // simulated time
 			list, causes := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor, backupAlertCauses(c)
 			if !list[full.ID].Success || list[inc.ID].Success != wantIntact || (causes == "") != wantIntact {

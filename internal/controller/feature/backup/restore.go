@@ -45,7 +45,7 @@ func restore(tx *model.Tx, r *route.Request, in *v1.BackupRestore) ([]v1.ApiCall
 			return nil, err
 		}
 	}
-	warnAboutDamage(tx, rem.Name, r.Catalog, b)
+	warnAboutDamage(tx, rem.Name, b, damageOf(tx.World, rem.Name, r.Catalog, b))
 	r.Operation = tx.NewUUID()
 	t := &model.Transfer{ID: r.Operation, Remote: rem.Name}
 	rcs, err := startRestore(tx, *in, b, t, sourceKeys{})

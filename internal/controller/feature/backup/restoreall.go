@@ -187,7 +187,7 @@ func (b *batch) choose(name string) (*backupmanifest.Backup, error) {
 		if problem != nil {
 			b.note(v1.MaskWarn, "Resource '%s' is restored from an older backup. %v", name, problem)
 		}
-		warnAboutDamage(b.tx, b.remote, c, backup)
+		warnAboutDamage(b.tx, b.remote, backup, damageOf(b.tx.World, b.remote, c, backup))
 		return backup, checkSingleDisk(b.remote, backup, all)
 	}
 	return nil, cmp.Or(problem, errors.New("none of its backups before that time can be read"))

@@ -58,8 +58,8 @@ func warnIfAllSuspect(tx *model.Tx, s *model.SnapshotDefinition) {
 }
 
 // warnAboutDamage warns the requester of a restore or a verification if the backup is suspect or was found damaged.
-func warnAboutDamage(tx *model.Tx, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) {
-	if damage := damageOf(tx.World, remote, c, b); damage != nil {
+func warnAboutDamage(tx *model.Tx, remote string, b *backupmanifest.Backup, damage *model.Damage) {
+	if damage != nil {
 		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Backup '" + b.ID() + "' may contain damaged blocks.",
 			Cause:      damage.Reason,
 			Correction: "Check the restored data, or choose one that 'backup list " + remote + "' shows as Success."})

@@ -32,7 +32,7 @@ func verify(tx *model.Tx, r *route.Request, in *v1.BackupVerify) ([]v1.ApiCallRc
 	if reason := r.Catalog.RestoreProblem(b); reason != "" {
 		return nil, notRestorableError(rem.Name, b, reason)
 	}
-	warnAboutDamage(tx, rem.Name, r.Catalog, b)
+	warnAboutDamage(tx, rem.Name, b, damageBeyondCheck(tx.World, rem, r.Catalog, b, in.Restore))
 	t, err := startVerification(tx, rem.Name, b, in)
 	if err != nil {
 		return nil, err
@@ -48,6 +48,19 @@ func verify(tx *model.Tx, r *route.Request, in *v1.BackupVerify) ([]v1.ApiCallRc
 		Details: "See 'backup list " + rem.Name + "' for the result.",
 		ObjRefs: map[string]string{"Remote": rem.Name, "RscDfn": b.Resource, "Node": t.Node},
 	}}, nil
+}
+
+// damageBeyondCheck returns the known damage that remains even if a check passes, or nil. The check itself reports
+// whether the other damage is still there.
+func damageBeyondCheck(
+	w *model.World, rem *model.Remote, c *backupmanifest.Catalog, b *backupmanifest.Backup, isRestoreTest bool,
+) *model.Damage {
+	d := damageOf(w, rem.Name, c, b)
+	if d != nil && !isRestoreTest && (d.Kind == model.DamageFileSystem || d.Kind == model.DamageContent) {
+		return d
+	}
+	chain, _ := c.Chain(b)
+	return suspectedDamage(w, rem, chain)
 }
 
 // startVerification adds a transfer that verifies a backup or tests restoring it.

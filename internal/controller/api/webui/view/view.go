@@ -89,19 +89,20 @@ func disableActions(page []byte) []byte {
 
 func funcs(version string) template.FuncMap {
 	return template.FuncMap{
-		"static":  func(name string) string { return "/web/" + name + "?v=" + version },
-		"nav":     page.Nav,
-		"size":    page.FormatSize,
-		"count":   page.FormatCount,
-		"number":  page.FormatNumber,
-		"and":     page.JoinWithAnd, // replaces the built-in function of that name
-		"span":    page.FormatDuration,
-		"percent": func(p float64) string { return fmt.Sprintf("%.0f", p) },
-		"exact":   func(kib int64) string { return page.FormatNumber(int(kib)) + " KiB" },
-		"moment":  newTimestamp,
-		"rates":   page.FormatRates,
-		"millis":  time.UnixMilli,
-		"dict":    dict,
+		"static":   func(name string) string { return "/web/" + name + "?v=" + version },
+		"nav":      page.Nav,
+		"size":     page.FormatSize,
+		"count":    page.FormatCount,
+		"number":   page.FormatNumber,
+		"and":      page.JoinWithAnd, // replaces the built-in function of that name
+		"span":     page.FormatDuration,
+		"percent":  func(p float64) string { return fmt.Sprintf("%.0f", p) },
+		"exact":    func(kib int64) string { return page.FormatNumber(int(kib)) + " KiB" },
+		"moment":   newTimestamp,
+		"rates":    page.FormatRates,
+		"millis":   time.UnixMilli,
+		"dict":     dict,
+		"commands": page.WithProgramName,
 	}
 }
 
