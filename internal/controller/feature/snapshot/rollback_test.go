@@ -274,3 +274,21 @@ func TestCancelKeepsWritesToTheNewReplicas(t *testing.T) {
 		c.ExpectRejected("POST", "/v1/operations/"+d.Rollback.Operation+"/cancel", nil, "may have been written to")
 	})
 }
+
+func TestRollbackObeysTheQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		const volumes = "/v1/resource-definitions/aa/volume-definitions"
+		c.Must("POST", volumes, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 20}})
+		time.Sleep(time.Minute) // simulated time
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Must("DELETE", volumes+"/1", nil)
+		c.Must("POST", volumes, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		time.Sleep(time.Minute) // simulated time
+		c.Must("PUT", "/v1/resource-groups/DfltRscGrp",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{"Quota/StorageGiB": "1"}})
+		c.ExpectRejected("POST", rollbackAA+"s1", nil, "quota")
+		c.ExpectData("aa", "before", "n1", "n2", "n3")
+	})
+}

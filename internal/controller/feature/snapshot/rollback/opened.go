@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/quota"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
@@ -35,15 +36,30 @@ func advanceStopping(tx *model.Tx, d *model.Definition) {
 		abandon(tx, d, failureError(d, "the snapshot no longer exists").Fix("Roll back to another snapshot."))
 		return
 	}
-	if _, err := alignVolumes(tx.Trial(), d.Name, s); err != nil {
+	if err := checkRemoval(tx, d, s); err != nil {
 		abandon(tx, d, failureError(d, errorText(err)).Fix("Fix the cause, and repeat the command."))
 		return
 	}
+	_ = removeReplicas(tx, d, s) // the check has run it
+}
+
+// removeReplicas deletes the stopped replicas, and gives the resource the volumes of the snapshot.
+func removeReplicas(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition) error {
 	rollback := *d.Rollback
 	rollback.Stopping = false
 	clearFailures(tx, d.Name)
 	deleteReplicas(tx, d, rollback)
-	_, _ = alignVolumes(tx, d.Name, s) // the trial has succeeded
+	_, err := alignVolumes(tx, d.Name, s)
+	return err
+}
+
+// checkRemoval returns why removeReplicas would fail or exceed a quota, or nil.
+func checkRemoval(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition) error {
+	trial := tx.Trial()
+	if err := removeReplicas(trial, d, s); err != nil {
+		return err
+	}
+	return quota.Check(trial)
 }
 
 // usingNode returns the node that uses a resource. The node of r may only have refused to disconnect from it.

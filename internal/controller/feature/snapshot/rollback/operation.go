@@ -96,7 +96,11 @@ func begin(tx *model.Tx, op *model.Operation, result *operation.EffectResult) er
 	}
 	d, _ := tx.Definitions.Get(name)
 	safety, _ := tx.Snapshots.Get(name, op.Params.Rollback.Safety)
-	return stopReplicas(tx, d, s, safety, op.ID, result.InUse[model.Key(name)])
+	if err := stopReplicas(tx, d, s, safety, op.ID, result.InUse[model.Key(name)]); err != nil || !result.Simulated {
+		return err
+	}
+	d, _ = tx.Definitions.Get(name)
+	return removeReplicas(tx, d, s) // a plan does not wait for the nodes
 }
 
 // cancel makes a rollback start again from its safety snapshot, provided that this cannot lose any writes.

@@ -155,7 +155,7 @@ func stopReplicas(
 	next.Deleting = new(tx.Now)
 	next.Rollback = &model.Rollback{Operation: operation, Snapshot: s.Name, SafetySnapshot: safety.Name, Stopping: true}
 	tx.PutDefinition(&next)
-	return nil
+	return checkRemoval(tx, &next, s)
 }
 
 // deleteReplicas deletes the replicas of a resource and records those that must be recreated.
