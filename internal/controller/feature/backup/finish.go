@@ -170,9 +170,8 @@ func FinishRestores(tx *model.Tx) {
 		if t.Phase != model.TransferRestoring {
 			continue
 		}
-		if isReverted(tx.World, t) {
-			backingup.Fail(tx, t, "no replica could be created from the backup, and the resource was reverted to "+
-				"its previous data; 'holdfast status' shows the reason", false)
+		if cause := replacementFailure(tx.World, t); cause != "" {
+			backingup.Fail(tx, t, cause, false)
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)

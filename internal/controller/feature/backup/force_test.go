@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func allowForceRestore(c *clustertest.Cluster, resource string) {
@@ -62,6 +64,31 @@ func TestForcedRestore(t *testing.T) {
 		failures = cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores
 		if len(failures) != 0 {
 			t.Errorf("failed restores after a successful restore = %q, want none", failures)
+		}
+	})
+}
+
+func TestForcedRestoreFailsIfAReplicaIsOpenedLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewBackupFixture(t)
+		defer c.Close()
+		b := c.BackUp(v1.BackupCreate{RscName: "aa"})
+		allowForceRestore(c, "aa")
+		for _, node := range []string{"n1", "n2", "n3"} {
+			c.Node(node).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+				if !p.After && p.Op == simhost.OpRun && slices.Contains(p.Cmd.Argv, "down") {
+					return simhost.Fault{Kind: simhost.Fail, Exit: 1}
+				}
+				return simhost.Fault{}
+			}))
+		}
+		c.Call("POST", clustertest.BackupsPath+"/restore",
+			v1.BackupRestore{SrcRscName: "aa", TargetRscName: "aa", NodeName: "n2", ForceRestore: true})
+		time.Sleep(time.Minute) // simulated time
+		c.HoldOpen("n1")
+		failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores
+		if len(failures) != 1 || !strings.Contains(failures[0], "has been opened") {
+			t.Errorf("failed restores = %q", failures)
 		}
 	})
 }

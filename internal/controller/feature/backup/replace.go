@@ -85,6 +85,21 @@ func Replace(tx *model.Tx, t *model.Transfer) error {
 	return err
 }
 
+// replacementFailure returns why the rollback of a forced restore does not take effect, or "".
+func replacementFailure(w *model.World, t *model.Transfer) string {
+	op, ok := w.Operations.Get(t.Rollback)
+	switch {
+	case ok && op.Problem != nil:
+		return "the data of the resource was not replaced: " + op.Problem.Cause
+	case ok && op.Canceled:
+		return "the replacement of the data was canceled"
+	case isReverted(w, t):
+		return "no replica could be created from the backup, and the resource was reverted to its previous data; " +
+			"'holdfast status' shows the reason"
+	}
+	return ""
+}
+
 // isReverted reports whether the rollback of a forced restore has reverted to the old data.
 func isReverted(w *model.World, t *model.Transfer) bool {
 	d, ok := w.Definitions.Get(t.Definition)

@@ -86,6 +86,26 @@ func TestRollbackFailsIfAReplicaIsOpenedLate(t *testing.T) {
 	}
 }
 
+func TestRollbackFailsIfAnEncryptedVolumeIsOpenedLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var set atomic.Pointer[trap]
+		c := clustertest.New(t)
+		c.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return opener{p, &set} }
+		c.StartWithDRBD(1)
+		defer c.Close()
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.DefineResource("aa", nil)
+		encrypted := clustertest.ReplicaRequest("n1", "pool")
+		encrypted.LayerList = []v1.LayerType{v1.LayerTypeLuks, v1.LayerTypeStorage}
+		c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{encrypted})
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		rollBackWhileOpening(t, c, &set, "n1", func(r wire.Resource) bool {
+			return r.Name == "aa" && (r.Inactive || r.Delete)
+		})
+		c.ExpectData("aa", "late", "n1")
+	})
+}
+
 // The disk on n2, and volume 1 on n1, are deleted before n1 refuses to delete volume 0.
 func TestRollbackFailsIfAPlainVolumeIsOpenedLate(t *testing.T) {
 	for name, matches := range map[string]func(wire.Resource) bool{

@@ -81,10 +81,15 @@ func isUnknown(w *model.World, node string) bool {
 	return !known || st.State == model.ConnConnected
 }
 
-// hasStopped accepts a failure if DRBD is down, because broken storage may be the reason for the rollback.
+// hasStopped accepts a failure only if there is no device to remove, or if the storage is missing, which may be the
+// reason for the rollback.
 func hasStopped(w *model.World, r *model.Resource) bool {
 	st, isFinished := replica.FinishedStatus(w, r)
-	return isFinished && (st.Progress != model.ProgressFailed || st.DRBD == nil || st.DRBD.Role == "")
+	if !isFinished || st.Progress != model.ProgressFailed {
+		return isFinished
+	}
+	isMissing := st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotFoundVolume.Number()
+	return isMissing || len(r.Stack) == 1
 }
 
 func openedError(d *model.Definition, node string) *apierror.Error {
