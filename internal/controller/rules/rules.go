@@ -38,6 +38,7 @@ func All() []engine.Rule {
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
 		forEach("review day-0 bitmaps", affectedLiveDRBDDefinitions, drbdalloc.ReviewDay0Bitmaps),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
+		forEach("record the names of NVMe initiators", touchedDefinitions, recordHostNQNs),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),

@@ -69,6 +69,8 @@ type Rollback struct {
 	// SafetySnapshot is the name of the snapshot that preserves the data from before the rollback. It is
 	// deleted once the new replicas exist.
 	SafetySnapshot string `json:",omitempty"`
+	// Stopping is set while the nodes remove the devices of the old replicas, which are not marked as deleted yet.
+	Stopping bool `json:",omitempty"`
 	// MissingReplicas lists the former replicas that have not been replaced yet.
 	MissingReplicas []Resource `json:",omitempty"`
 	// RestoredUUIDs lists the UUIDs of the replicas created from the snapshot. Only these replicas prove that
@@ -155,6 +157,10 @@ type VolumeDefinition struct {
 	Deleting *time.Time `json:",omitempty"`
 	// Initialized is set once a replica has held the volume's first DRBD data generation.
 	Initialized bool `json:",omitempty"`
+	// StartsBlank is set if the volume's first replica got no data from a snapshot or an existing device. SourceLost is
+	// set once that replica has been given up. Both last until the volume is initialized.
+	StartsBlank bool `json:",omitempty"`
+	SourceLost  bool `json:",omitempty"`
 	// Resize is the resize in progress; nil if there is none.
 	Resize *Resize `json:",omitempty"`
 	// BitmapBlockKiB is the amount of data that one bit of DRBD's bitmap covers; 0 selects the default. It
@@ -245,6 +251,8 @@ type Resource struct {
 	// MayHaveFormerDisk is set while the replica is about to get a disk after the removal of its previous
 	// disk was canceled halfway. The previous disk may then still exist with its data.
 	MayHaveFormerDisk bool `json:",omitempty"`
+	// HostNQN is the name with which an NVMe initiator is connected; empty if its satellite has not reported one.
+	HostNQN string `json:",omitempty"`
 	// LayerIDs holds the identifiers of devices that were taken over from LINSTOR; see link.VolumeReport.
 	LayerIDs map[string]string `json:",omitempty"`
 }
