@@ -103,7 +103,7 @@ func TestEnabledByEitherName(t *testing.T) {
 		t.Skip("systemctl is not installed")
 	}
 	units, err := filepath.Glob("systemd/*.service")
-	if err != nil || len(units) != 5 {
+	if err != nil || len(units) != 6 {
 		t.Fatalf("units %v, %v", units, err)
 	}
 	for _, unit := range units {

@@ -77,6 +77,8 @@ type BCacheResource struct {
 type DrbdConnection struct {
 	Connected bool   `json:"connected"`
 	Message   string `json:"message,omitempty"`
+	// TLS is set if the node's kernel encrypts the connection.
+	TLS bool `json:"tls,omitempty"`
 }
 
 // DrbdVolume is the DRBD layer of one volume.

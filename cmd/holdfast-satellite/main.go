@@ -25,6 +25,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk/spdkrpc"
 	"github.com/holdfast-storage/holdfast/internal/satellite/rawimage"
 	"github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd/launcher"
 )
 
 const binaryName = "holdfast-satellite"
@@ -50,6 +52,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return helperExitCode(st, oshost.RunFreeze(rest, st.In, st.Out)), true
 	case command == oshost.WatchdogServiceCommand:
 		return oshost.RunWatchdogService(st, rest, load), true
+	case command == tlshd.Command:
+		return launcher.Main(st, rest, load), true
 	case command == reactorCommand:
 		return runReactor(st, rest), true
 	case command == dockerCommand:
@@ -147,6 +151,7 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 		Version:       version.Get().Number,
 		Host:          logged.Host(drbdcompat.Host(oshost.New()), log),
 		Disks:         oshost.New(),
+		ProbeTLS:      func() (tlshd.Daemons, error) { return tlshd.Probe(s.StateDir) },
 		StartWatchdog: helpers.StartWatchdog,
 		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen"), Helpers: helpers},
 	}

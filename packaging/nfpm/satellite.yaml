@@ -17,11 +17,11 @@ overrides:
   deb:
     replaces: [linstor-satellite]
     depends: [util-linux, lvm2, udev, kmod, passwd]
-    recommends: [drbd-utils, cryptsetup-bin, thin-provisioning-tools, e2fsprogs, xfsprogs]
+    recommends: [drbd-utils, cryptsetup-bin, thin-provisioning-tools, e2fsprogs, xfsprogs, ktls-utils]
     suggests: [zfsutils-linux, nvme-cli, smartmontools, bcache-tools, btrfs-progs]
   rpm:
     depends: [util-linux, lvm2, /usr/bin/udevadm, kmod, /usr/sbin/groupadd]
-    recommends: [drbd-utils, cryptsetup, device-mapper-persistent-data, e2fsprogs, xfsprogs]
+    recommends: [drbd-utils, cryptsetup, device-mapper-persistent-data, e2fsprogs, xfsprogs, ktls-utils]
     suggests: [zfs, nvme-cli, smartmontools, bcache-tools]
 # File modes are explicit, because the modes in a checkout depend on the user's umask.
 contents:
@@ -37,6 +37,9 @@ contents:
     file_info: {mode: 0644}
   - src: packaging/systemd/holdfast-docker.service
     dst: /usr/lib/systemd/system/holdfast-docker.service
+    file_info: {mode: 0644}
+  - src: packaging/systemd/holdfast-tlshd.service
+    dst: /usr/lib/systemd/system/holdfast-tlshd.service
     file_info: {mode: 0644}
   - src: packaging/systemd/linstor-satellite.service
     dst: /usr/lib/systemd/system/linstor-satellite.service

@@ -7,4 +7,6 @@ if { [ "$1" = remove ] || [ "$1" = 0 ]; } && command -v systemctl >/dev/null; th
 	fi
 	# This also works if systemd is not running, such as during an image build.
 	systemctl disable holdfast-docker.service linstor-satellite.service holdfast-satellite.service || true
+	# It keeps running until the next boot, as do the volumes that need it to reconnect.
+	systemctl disable holdfast-tlshd.service || true
 fi

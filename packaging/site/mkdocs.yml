@@ -96,6 +96,7 @@ nav:
       - howto/snapshot-hooks.md
       - howto/s3.md
       - howto/encryption.md
+      - howto/replication-tls.md
       - operations/scripting.md
       - howto/cluster-as-a-file.md
       - howto/external-files.md

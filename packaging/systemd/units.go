@@ -3,7 +3,7 @@ package systemd
 
 import "embed"
 
-// Units are the files holdfast-controller.service and holdfast-satellite.service.
+// Units are the files holdfast-controller.service, holdfast-satellite.service and holdfast-tlshd.service.
 //
-//go:embed holdfast-controller.service holdfast-satellite.service
+//go:embed holdfast-controller.service holdfast-satellite.service holdfast-tlshd.service
 var Units embed.FS

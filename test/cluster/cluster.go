@@ -32,6 +32,7 @@ import (
 	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -263,6 +264,9 @@ func (n *Node) Start(log *slog.Logger) {
 		StateDir:    "/var/lib",
 		ExtFileDirs: n.cluster.ExtFileDirs,
 	}
+	if n.DRBD != nil {
+		cfg.ProbeTLS = n.probeTLS
+	}
 	// A test that sleeps for whole minutes of simulated time must wake up after a periodic scan, not during it.
 	time.Sleep(time.Microsecond)
 	n.mu.Lock()
@@ -270,6 +274,14 @@ func (n *Node) Start(log *slog.Logger) {
 	n.newPeer = func() link.Peer { return &inProcessPeer{Peer: satserver.NewService(cfg, ag, nil), ctx: ctx} }
 	n.peer, n.agent, n.process = n.newPeer(), ag, process
 	n.stop = func() { cancel(); wg.Wait() }
+}
+
+func (n *Node) probeTLS() (d tlshd.Daemons, err error) {
+	var isRunning bool
+	if isRunning, d.IsOursRunning = n.DRBD.ProbeTLSDaemon(); isRunning {
+		d.Listening = 1
+	}
+	return d, nil
 }
 
 // Leave makes the running satellite accept a controller of any cluster, like "holdfast-satellite leave --force".

@@ -205,6 +205,9 @@ func (l *drbdLink) tryConnect() bool {
 	if !bothConnecting || l.usablePath(o) < 0 || l.isEncrypted() != o.isEncrypted() {
 		return false
 	}
+	if l.isEncrypted() && !l.shakeHands(o) {
+		return true
+	}
 	a, b := l.res, o.res
 	same := func(key string) bool { return l.opts[key] == o.opts[key] }
 	twoPrimaries := a.role() == rolePrimary && b.role() == rolePrimary && l.opts["allow-two-primaries"] != "yes"

@@ -58,6 +58,7 @@ type DRBD struct {
 	stallNextAttach bool
 	// blockStateChanges makes cluster-wide state changes fail while an attach is stalled.
 	blockStateChanges bool
+	tlshd             TLSDaemon
 	// log is the kernel log, and logLineCount is the number of lines ever written to it.
 	log          []byte
 	logLineCount int

@@ -35,7 +35,7 @@ func (d *DRBD) Encryption(resource string) map[string]bool {
 
 func (l *drbdLink) hasTLSOption() bool { return l.opts["tls"] == "yes" }
 
-// isEncrypted models that only the plain TCP transport looks at the option. Every TLS handshake succeeds.
+// isEncrypted models that only the plain TCP transport looks at the option.
 func (l *drbdLink) isEncrypted() bool {
 	return l.hasTLSOption() && l.opts["load-balance-paths"] != "yes" && cmp.Or(l.opts["transport"], "tcp") == "tcp"
 }

@@ -13,13 +13,16 @@ import (
 const sysBlock = "/sys/class/block/"
 
 // kernelFile returns the modeled files in /sys and /proc: /sys/class/block/NAME/size and stat (write counts
-// only), /proc/self/mountinfo and the host name.
+// only), /proc/self/mountinfo, the host name, and the file that shows that the module tls is loaded.
 func (m *Machine) kernelFile(p string) ([]byte, bool) {
 	if p == "/proc/self/mountinfo" {
 		return m.mountinfo(), true
 	}
 	if p == "/proc/sys/kernel/hostname" {
 		return []byte(m.name + "\n"), true
+	}
+	if p == "/proc/net/tls_stat" {
+		return nil, true
 	}
 	name, found := strings.CutPrefix(p, sysBlock)
 	if !found {

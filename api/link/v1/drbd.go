@@ -35,6 +35,8 @@ type DRBD struct {
 	// connection to such a peer is not established yet, it is removed from the kernel together with its
 	// discard-my-data flag, and created again once the instruction no longer lists the peer.
 	CancelDiscard []int `json:"retract,omitempty"`
+	// SwitchTLS is set while a connection of this node has to stay closed.
+	SwitchTLS *TLSSwitch `json:"switch_tls,omitempty"`
 	// Restart asks a diskless node to take the resource down, if it is not in use, and to bring it up again.
 	// DRBD then forgets which data generation the node has exposed to applications. Each new value triggers
 	// one restart; 0 requests none.
@@ -214,6 +216,10 @@ type DRBDReport struct {
 	Unapplied []string `json:"unapplied,omitempty"`
 	// ClearText lists the peers whose connection should use TLS but does not.
 	ClearText []string `json:"clear_text,omitempty"`
+	// StillEncrypted lists the peers whose connection uses TLS but should not.
+	StillEncrypted []string `json:"still_encrypted,omitempty"`
+	// FailedHandshakes lists the peers whose connection DRBD has given up after a failed TLS handshake.
+	FailedHandshakes []string `json:"failed_handshakes,omitempty"`
 	// TLSBlocker says why the node cannot use TLS, if it refuses to connect to a peer for that reason.
 	TLSBlocker string `json:"tls_blocker,omitempty"`
 	// DiskKept reports that the only remaining task is to detach a disk, which has to wait until peers have
@@ -251,6 +257,8 @@ type DRBDLink struct {
 	State   string           `json:"state"`
 	Role    string           `json:"role,omitempty"`
 	Volumes []DRBDPeerVolume `json:"volumes,omitempty"`
+	// TLS reports that the kernel encrypts the connection whenever it is established.
+	TLS bool `json:"tls,omitempty"`
 }
 
 // DRBDPeerVolume is the state of a volume on a peer.

@@ -16,6 +16,8 @@ type FilesRequest struct {
 	TransferredPaths []string `json:"ceded,omitempty"`
 	// Token is the node's API token.
 	Token NodeToken `json:"token,omitzero"`
+	// TLS is nil unless the cluster has asked for encrypted replication.
+	TLS *NodeTLS `json:"tls,omitempty"`
 	// CheckOnly asks only for the state of the files. Nothing is written or removed.
 	CheckOnly bool `json:"look,omitempty"`
 }
@@ -43,6 +45,8 @@ type ExternalFile struct {
 type FilesResponse struct {
 	Fingerprint string               `json:"fingerprint,omitempty"`
 	Files       map[string]FileState `json:"files,omitempty"`
+	// TLS is the result of FilesRequest.TLS.
+	TLS *NodeTLSReport `json:"tls,omitempty"`
 	// Problem is an error that affects all files, including those that should have been removed.
 	Problem string `json:"problem,omitempty"`
 }

@@ -79,6 +79,10 @@ type Welcome struct {
 	CanCopy bool `json:"can_copy,omitempty"`
 	// CanRotate reports that the satellite supports Claim.Endorsements.
 	CanRotate bool `json:"can_rotate,omitempty"`
+	// CanSwitchTLS reports that the satellite supports DRBD.SwitchTLS.
+	CanSwitchTLS bool `json:"can_switch_tls,omitempty"`
+	// ReplicationKey is the public key (PKIX) for NodeTLS.Certificate.
+	ReplicationKey []byte `json:"replication_key,omitempty"`
 	// Stamp is the Stamp of the last set that the satellite has accepted, even before a restart.
 	Stamp string `json:"stamp,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.

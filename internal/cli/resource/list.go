@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -58,6 +59,9 @@ func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 		conns := connectionsCell(r, state)
 		if conns.Color == table.Red {
 			state.Color = table.Red
+		}
+		if encrypted, all := volume.CountEncrypted(r); encrypted > 0 && conns.Color == table.Green && !c.IsLinstor() {
+			conns.Text += fmt.Sprintf(" (TLS %d/%d)", encrypted, all)
 		}
 		if c.Args.Bool("faulty") && state.Color == table.Green {
 			continue

@@ -104,6 +104,21 @@ func FailedConnections(r v1.ResourceWithVolumes) map[string][]string {
 	return failed
 }
 
+// CountEncrypted returns how many of a replica's DRBD connections use TLS.
+func CountEncrypted(r v1.ResourceWithVolumes) (encrypted, all int) {
+	walkLayers(r.LayerObject, func(l *v1.ResourceLayer) {
+		if l.DRBD == nil {
+			return
+		}
+		for _, conn := range l.DRBD.Connections {
+			if all++; conn.TLS {
+				encrypted++
+			}
+		}
+	})
+	return encrypted, all
+}
+
 func walkLayers(l *v1.ResourceLayer, visit func(*v1.ResourceLayer)) {
 	if l == nil {
 		return

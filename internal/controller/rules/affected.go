@@ -105,5 +105,5 @@ func hasNodeChanged(tx *model.Tx, node string) bool {
 	if before == nil || now == nil {
 		return before != now
 	}
-	return before.State != now.State || before.Host != now.Host
+	return before.State != now.State || before.Host != now.Host || before.TLS != now.TLS
 }

@@ -11,6 +11,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
@@ -45,6 +46,7 @@ func All() []engine.Rule {
 		forEach("record the loss of the last disk", touchedLiveDefinitions, recordDataLoss),
 		forEach("remove deleted volumes", touchedDefinitions, reapVolumes),
 		forEach("remove deleted definitions", touchedDefinitions, reapDefinition),
+		{Name: "prepare the nodes for TLS", Apply: netoptions.RecordUseOfTLS},
 		{Name: "remove deleted nodes", Apply: reapNodes},
 		{Name: "reconcile the trash", Apply: trash.Reconcile},
 		{Name: "reconcile encryption keys", Apply: reconcileKeys},

@@ -17,7 +17,8 @@ func changesFiles(old, now *model.World, t model.Touched) bool {
 		return true
 	}
 	for _, node := range t.DirectNodes {
-		if old.InMaintenance(node) != now.InMaintenance(node) {
+		hasOtherCertificate := certificateOf(old, node) != certificateOf(now, node)
+		if hasOtherCertificate || old.InMaintenance(node) != now.InMaintenance(node) {
 			return true
 		}
 	}
@@ -75,6 +76,9 @@ func withFileReport(w *model.World, node string, rep wire.Report) *model.NodeSta
 	}
 	if r := rep.Files; r != nil {
 		next.FilesFingerprint, next.FileProblems = r.Fingerprint, map[string]string{}
+		if !reflect.DeepEqual(old.TLS, r.TLS) {
+			next.TLS = r.TLS // the rules compare the pointers
+		}
 		for path, state := range r.Files {
 			if state.Problem != "" {
 				next.FileProblems[path] = state.Problem

@@ -40,6 +40,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		Protocol:             w.Version,
 		CanCopy:              w.CanCopy,
 		CanRotate:            w.CanRotate,
+		CanSwitchTLS:         w.CanSwitchTLS,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,
 		LayerSet:             map[v1.LayerType]bool{},

@@ -250,6 +250,9 @@ func (s *session) runOnce(ctx context.Context) error {
 		status = connStatus{state: model.ConnOffline, reason: "the satellite responds, but does not come online"}
 	}
 	s.setState(ctx, status, host)
+	if err := s.certify(ctx, welcome); err != nil {
+		return err
+	}
 	s.setNumber = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("cannot send the desired state: %w", err)

@@ -153,6 +153,7 @@ func (s *Satellite) Usage(w io.Writer) {
        holdfast-satellite check [--device PATH] [--controller] [--json]
        holdfast-satellite reactor COMMAND ...
        holdfast-satellite watchdog [options]
+       holdfast-satellite tlshd [options] [DIRECTORY]
        holdfast-satellite config show [--json] [options]
 
 `)

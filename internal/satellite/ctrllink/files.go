@@ -17,6 +17,8 @@ const (
 	activeInterval = 2 * time.Second
 	// fileInterval is how often targets are inspected otherwise, and how often external files are retried.
 	fileInterval = time.Minute
+	// daemonInterval is how often the TLS handshake daemon is checked.
+	daemonInterval = 15 * time.Second
 	// installTimeout limits one pass over all files.
 	installTimeout = 2 * time.Minute
 )
@@ -143,6 +145,12 @@ func (s *Service) installFiles(ctx context.Context, req wire.FilesRequest) (*wir
 	resp.Fingerprint = req.Fingerprint
 	if err != nil {
 		resp.Problem = err.Error()
+	}
+	if req.TLS != nil {
+		resp.TLS = s.cfg.Host.InstallTLS(ctx, *req.TLS)
+		return &resp, daemonInterval
+	}
+	if err != nil {
 		return &resp, fileInterval
 	}
 	for _, state := range resp.Files {

@@ -11,6 +11,8 @@ import (
 type Host interface {
 	// Files installs external files or reports their state.
 	Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error)
+	// InstallTLS prepares the node for TLS handshakes, and reports whether it is ready.
+	InstallTLS(ctx context.Context, want wire.NodeTLS) *wire.NodeTLSReport
 	// Reactor runs a command that manages promoter services.
 	Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error)
 	// Collect gathers logs and state, without secrets.

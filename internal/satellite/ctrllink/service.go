@@ -192,6 +192,10 @@ func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, er
 	if err := s.admit(ctx, set.Fence, false); err != nil {
 		return wire.SetResponse{}, err
 	}
+	if set.Files != nil && set.Files.TLS != nil {
+		// The resources of the same set may need it. The watch repeats this, and reports the result.
+		s.cfg.Host.InstallTLS(ctx, *set.Files.TLS)
+	}
 	applied, err := s.applySet(set)
 	if errors.Is(err, agent.ErrNeedFull) {
 		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs its complete desired state.").

@@ -35,6 +35,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/targetfile"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
@@ -92,6 +93,8 @@ type Config struct {
 	ExtFileDirs []string
 	// TokenFile receives the node's API token. If it is empty, the token is not written.
 	TokenFile string
+	// ProbeTLS inspects the host's TLS handshake daemons. It is nil if the node does not replicate.
+	ProbeTLS func() (tlshd.Daemons, error)
 	// isSpecialNode is true for the satellite of a special node, which manages only remote storage services.
 	isSpecialNode bool
 }
@@ -250,8 +253,16 @@ func newService(
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
 	}
+	var handshakes *tlshd.Installer
+	if cfg.ProbeTLS != nil {
+		handshakes = tlshd.New(cfg.Host, cfg.StateDir, cfg.ProbeTLS)
+	}
 	capabilities := &capabilityCache{
-		probe:       func(ctx context.Context) wire.Welcome { return probeCapabilities(ctx, cfg) },
+		probe: func(ctx context.Context) wire.Welcome {
+			w := probeCapabilities(ctx, cfg)
+			w.ReplicationKey = replicationKey(ctx, handshakes)
+			return w
+		},
 		listRunning: func(ctx context.Context) []wire.DRBDRunning { return runningResources(ctx, cfg) },
 	}
 	return ctrllink.New(ctrllink.Config{
@@ -262,7 +273,7 @@ func newService(
 		Devices:          deviceHandler{cfg.Host},
 		Inspector:        inspector{cfg.Host, ag, diskstats.New(cfg.Host, counterReader(cfg.Host))},
 		ServiceInstaller: targetfile.New(cfg.Host),
-		Host:             newHostTools(cfg, capabilities),
+		Host:             newHostTools(cfg, capabilities, handshakes),
 		Log:              cfg.Log,
 		Level:            cfg.Level,
 		Now:              time.Now,

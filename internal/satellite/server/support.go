@@ -22,6 +22,7 @@ import (
 func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	w := wire.Welcome{
 		CanCopy:              true,
+		CanSwitchTLS:         true,
 		CanRotate:            true,
 		Program:              cfg.Version,
 		Uname:                uname(ctx, cfg),

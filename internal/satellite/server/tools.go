@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/extfile"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
 	"github.com/holdfast-storage/holdfast/internal/satellite/tokenfile"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/sosreport"
@@ -25,11 +26,29 @@ type hostTools struct {
 	log          *slog.Logger
 	capabilities *capabilityCache
 	tokenFile    string
+	tls          *tlshd.Installer
 }
 
-func newHostTools(cfg Config, capabilities *capabilityCache) hostTools {
+func newHostTools(cfg Config, capabilities *capabilityCache, tls *tlshd.Installer) hostTools {
 	installer := extfile.New(cfg.Host, cfg.ExtFileDirs, cfg.StateDir)
-	return hostTools{installer, cfg.Host, cfg.Log, capabilities, cfg.TokenFile}
+	return hostTools{installer, cfg.Host, cfg.Log, capabilities, cfg.TokenFile, tls}
+}
+
+// InstallTLS implements ctrllink.Host.
+func (t hostTools) InstallTLS(ctx context.Context, want wire.NodeTLS) *wire.NodeTLSReport {
+	if t.tls == nil {
+		return nil
+	}
+	return new(t.tls.Install(ctx, want))
+}
+
+// replicationKey returns Welcome.ReplicationKey. If there is an error, InstallTLS reports it.
+func replicationKey(ctx context.Context, tls *tlshd.Installer) []byte {
+	if tls == nil {
+		return nil
+	}
+	key, _ := tls.PublicKey(ctx)
+	return key
 }
 
 // Files implements ctrllink.Host.

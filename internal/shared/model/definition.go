@@ -111,6 +111,8 @@ type DRBDDefinition struct {
 	FormerPeers []FormerPeer `json:",omitempty"`
 	// RetiredPorts lists ports that no replica uses anymore, but that a node may still have as a peer's address.
 	RetiredPorts []NodePort `json:",omitempty"`
+	// TLSSwitch is nil unless a connection is being closed to turn TLS on or off.
+	TLSSwitch *TLSSwitch `json:",omitempty"`
 }
 
 // FormerPeer is a deleted replica that all diskful nodes must forget (drbdsetup forget-peer). Until they do,

@@ -45,6 +45,8 @@ type Node struct {
 	Identity string `json:",omitempty"`
 	// TrustsOldCA is set from a rotation of the cluster's CA until the satellite presents a new certificate.
 	TrustsOldCA bool `json:",omitempty"`
+	// Certificate is trusted by all nodes for as long as it is stored here; nil if the node has none.
+	Certificate *NodeCertificate `json:",omitempty"`
 	// HostReplacedAt is when another host was allowed to take the node's place; nil if that never happened.
 	HostReplacedAt *time.Time `json:",omitempty"`
 	// RecoveredFrom is the ID of the former cluster whose records on this node have been recovered or skipped.

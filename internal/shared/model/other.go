@@ -16,6 +16,8 @@ type Controller struct {
 	WrappedKey *masterkey.Record `json:",omitempty"`
 	// KeyRecoveredFrom is the ID of the former cluster from which the master key was recovered, if it was.
 	KeyRecoveredFrom string `json:",omitempty"`
+	// UsesReplicationTLS is set once any object has asked for TLS. From then on, all nodes are kept ready for it.
+	UsesReplicationTLS bool `json:",omitempty"`
 }
 
 // Authority is the cluster's certificate authority (CA), which signs the certificates of controllers and

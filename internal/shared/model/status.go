@@ -56,6 +56,8 @@ type NodeFiles struct {
 	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
 	// file or external file. FileProblems may also have the key AllFiles.
 	TargetProblems, FileProblems map[string]string
+	// TLS is nil until the node has reported on its handshake daemon.
+	TLS *link.NodeTLSReport
 	// TargetFingerprints, by path, and FilesFingerprint identify the instructions that the node has reported
 	// on. They are derived from secrets.
 	TargetFingerprints map[string]string `json:"-"`
@@ -86,6 +88,8 @@ type HostInfo struct {
 	CanCopy bool
 	// CanRotate is set if the satellite can move to a new CA.
 	CanRotate bool
+	// CanSwitchTLS is set if the satellite can turn TLS on or off for an existing connection.
+	CanSwitchTLS bool
 	// Plaintext is set if the connection to the satellite does not use TLS.
 	Plaintext bool
 	// LayerSet and ProviderSet contain Layers and Providers as sets for fast lookups.

@@ -14,6 +14,9 @@ func (tx *Tx) SetController(c *Controller) {
 	if old := tx.Controller(); old != nil && c.KeyRecoveredFrom == "" {
 		c.KeyRecoveredFrom = old.KeyRecoveredFrom
 	}
+	if old := tx.Controller(); old != nil && old.UsesReplicationTLS {
+		c.UsesReplicationTLS = true
+	}
 	tx.putController(c)
 	tx.record(kindController, Key(controllerKey), c)
 	tx.touched.All = true

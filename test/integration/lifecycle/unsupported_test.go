@@ -93,19 +93,6 @@ func expectAlert(t *testing.T, c *clustertest.Cluster, severity, text string) {
 	}
 }
 
-// whileDeactivated follows the correction for changing TLS.
-func whileDeactivated(c *clustertest.Cluster, change func(), nodes ...string) {
-	for _, node := range nodes {
-		c.Must("POST", dataPath+"/resources/"+node+"/deactivate", nil)
-		time.Sleep(time.Minute) // simulated time
-	}
-	change()
-	for _, node := range nodes {
-		c.Must("POST", dataPath+"/resources/"+node+"/activate", nil)
-		time.Sleep(time.Minute) // simulated time
-	}
-}
-
 func TestUnsupportedSettingIsRefused(t *testing.T) {
 	runOnTools(t, []string{newUtils, newUtils, oldUtils}, func(t *testing.T, c *clustertest.Cluster) {
 		spawnData(c, "three")
@@ -194,23 +181,15 @@ func TestOldUnsupportedSettingIsAnAlert(t *testing.T) {
 	})
 }
 
-func TestTLSChangesOnlyWithoutConnections(t *testing.T) {
-	runOnTools(t, []string{newUtils, newUtils, newUtils}, func(t *testing.T, c *clustertest.Cluster) {
-		spawnData(c, "two") // n3 has the tiebreaker
-		c.WriteData("n1", "kept")
-		for _, value := range []string{"yes", "no"} {
-			c.ExpectRejected("PUT", dataPath, setting(keyTLS, value), "cannot switch", "resource deactivate")
-			whileDeactivated(c, func() { c.Must("PUT", dataPath, setting(keyTLS, value)) }, "n3", "n2")
-			expectEncryption(t, c, "n1", map[string]bool{"n2": value == "yes", "n3": value == "yes"})
-			c.ExpectReads("kept", "n1", "n2")
-			c.ExpectAlerts()
-		}
-	})
-}
-
 func TestTLSExcludesOtherTransports(t *testing.T) {
 	runOnTools(t, []string{newUtils, newUtils, newUtils}, func(_ *testing.T, c *clustertest.Cluster) {
+		c.Must("PUT", "/v1/resource-groups/two", setting("DrbdOptions/Net/transport", "rdma"))
+		c.ExpectRejected("PUT", "/v1/resource-groups/two", setting(keyTLS, "yes"), "plain TCP")
+		c.ExpectRejected("POST", clusterPath, setting(keyTLS, "yes"), "plain TCP")
+		c.Must("PUT", "/v1/resource-groups/two", setting("DrbdOptions/Net/transport", "tcp"))
 		c.Must("POST", clusterPath, setting(keyTLS, "yes"))
+		c.ExpectRejected("PUT", "/v1/resource-groups/two", setting("DrbdOptions/Net/load-balance-paths", "yes"),
+			"plain TCP")
 		spawnData(c, "three")
 		c.ExpectRejected("PUT", dataPath, setting("DrbdOptions/Net/load-balance-paths", "yes"), "plain TCP")
 		c.ExpectRejected("PUT", "/v1/node-connections/n1/n2",
@@ -218,7 +197,7 @@ func TestTLSExcludesOtherTransports(t *testing.T) {
 	})
 }
 
-// TestClearTextSurvivesUpgrade starts from a cluster that has silently dropped TLS.
+// TestClearTextSurvivesUpgrade starts from a cluster that has silently dropped TLS. No connection is lost meanwhile.
 func TestClearTextSurvivesUpgrade(t *testing.T) {
 	runOnTools(t, []string{oldUtils, oldUtils, oldUtils}, func(t *testing.T, c *clustertest.Cluster) {
 		spawnData(c, "three")
@@ -230,24 +209,11 @@ func TestClearTextSurvivesUpgrade(t *testing.T) {
 			if node != "n1" {
 				c.Reboot(node)
 			}
-			expectEncryption(t, c, "n1", map[string]bool{"n2": false, "n3": false})
+			isUpgraded := node == "n1"
+			expectEncryption(t, c, "n1", map[string]bool{"n2": isUpgraded, "n3": isUpgraded})
 			c.WriteData("n1", node)
 			c.ExpectReads(node, "n1")
 		}
-		expectAlert(t, c, v1.AlertCritical, "not encrypted")
-		c.Must("PUT", dataPath, setting(keyTLS, "no"))
-		time.Sleep(time.Minute) // simulated time
-		c.ExpectAlerts()
-	})
-}
-
-func TestClearTextCorrectionWorks(t *testing.T) {
-	runOnTools(t, []string{newUtils, newUtils, newUtils}, func(t *testing.T, c *clustertest.Cluster) {
-		spawnData(c, "three")
-		storeUnchecked(t, c, keyTLS, "yes")
-		c.ExpectAlerts("not encrypted")
-		whileDeactivated(c, func() {}, "n3", "n2")
-		expectEncryption(t, c, "n1", map[string]bool{"n2": true, "n3": true})
 		c.ExpectAlerts()
 	})
 }

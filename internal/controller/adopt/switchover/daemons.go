@@ -89,12 +89,20 @@ func (s *Switchover) install(name string) nodeFunc {
 		if err := s.copyBinary(name)(ctx, n); err != nil {
 			return err
 		}
-		unit, err := systemd.Units.ReadFile(name + ".service")
-		if err != nil {
-			return fmt.Errorf("cannot read the systemd unit: %w", err)
+		units := []string{name + ".service"}
+		if name == satellite {
+			units = append(units, "holdfast-tlshd.service")
 		}
-		write := remoteshell.WriteFileScript(unitDir+name+".service", unit, "644", "true")
-		_, err = s.shell(ctx, n, write+" && systemctl daemon-reload", unit)
-		return err
+		for _, file := range units {
+			unit, err := systemd.Units.ReadFile(file)
+			if err != nil {
+				return fmt.Errorf("cannot read the systemd unit: %w", err)
+			}
+			write := remoteshell.WriteFileScript(unitDir+file, unit, "644", "true")
+			if _, err = s.shell(ctx, n, write+" && systemctl daemon-reload", unit); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 }

@@ -77,6 +77,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		}
 	}
 	addRepairRequests(w, r, out)
+	out.SwitchTLS = tlsSwitch(w, d, r)
 	out.Scrub, out.MarksDiffer = scrubTask(w, d.RunningScrub(), r.Node), w.ReplicasMayDiffer(d)
 	if !proxied {
 		out.Proxy = nil

@@ -20,7 +20,8 @@ func ReferencesFile(d *model.Definition, path string) bool {
 	return strings.EqualFold(d.Props[FileNamespace+path], "true")
 }
 
-// Files returns the instruction for the external files that the resources of a node reference, and its token.
+// Files returns the instruction for the external files that the resources of a node reference, its token and its
+// certificates.
 func Files(w *model.World, node string) (out link.FilesRequest) {
 	for f := range w.Files.All {
 		for r := range w.ResourcesOn(node) {
@@ -30,7 +31,7 @@ func Files(w *model.World, node string) (out link.FilesRequest) {
 			}
 		}
 	}
-	out.Token = nodetoken.Instruction(w, node)
+	out.Token, out.TLS = nodetoken.Instruction(w, node), nodeTLS(w, node)
 	data, _ := json.Marshal(out) // marshaling plain data cannot fail
 	out.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(data))
 	// A target's file may have been an external file before it was adopted. Removing it would stop the target.

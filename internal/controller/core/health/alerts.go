@@ -311,11 +311,17 @@ func (f *Collector) addStandAlone(d *model.Definition) {
 			continue
 		}
 		for peer, since := range st.StandAloneSince {
+			if st.DRBD != nil && slices.Contains(st.DRBD.FailedHandshakes, peer) {
+				continue // that is no split brain, and has its own alert
+			}
 			nodes[r.Node], nodes[peer] = true, true
 			if first.IsZero() || since.Before(first) {
 				first = since
 			}
 		}
+	}
+	if len(nodes) == 0 {
+		return
 	}
 	names := describe.List(slices.Sorted(maps.Keys(nodes)))
 	if len(nodes) > 2 {

@@ -165,7 +165,7 @@ func checkRestrictions(before, after []prop.Level) error {
 			Fix("Set '%s' to %s first or in the same request, or remove '%s' from %s.",
 				keyProtocol, allowed, n.key, option.Name)
 	}
-	return nil
+	return checkTLSConflict(before, after)
 }
 
 // isViolated reports whether the value is in effect together with an incompatible protocol.

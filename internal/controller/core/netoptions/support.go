@@ -62,10 +62,13 @@ func CheckNewReplicas(tx *model.Tx) error {
 					return g.refusal(d)
 				}
 			}
+			if err := checkHandshakeDaemon(tx.World, d, r.Node); err != nil {
+				return err
+			}
 			if problem := whyPeersLackTLS(tx.World, d, r.Node); problem != "" {
 				return apierror.New(v1.FailInvalidProp, "Resource '%s' cannot get a replica on node '%s'.",
 					d.Name, r.Node).Because("%s", problem).
-					Fix("Upgrade DRBD on the other nodes and run 'node reconnect', or set '%s' to no.", keyTLS).
+					Fix("Remove that cause and run 'node reconnect', or set '%s' to no.", keyTLS).
 					Ref("RscDfn", d.Name).Ref("Node", r.Node)
 			}
 		}

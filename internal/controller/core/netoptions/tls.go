@@ -22,14 +22,14 @@ func effectiveNet(s *link.DRBD, c link.DRBDConnection) drbd.NetOptions {
 	return out
 }
 
-// checkTLSChange rejects switching TLS on or off for a connection that exists, which the kernel cannot do. before and
-// after are the results of desired.Settings for r.
+// checkTLSChange rejects switching TLS on or off for a connection with a satellite that is too old for that.
+// before and after are the results of desired.Settings for r.
 func checkTLSChange(tx *model.Tx, r *model.Resource, before, after *link.DRBD) error {
 	for i, c := range after.Connections {
 		name := after.Nodes[i+1].Name
 		at := slices.IndexFunc(before.Nodes[1:], func(n link.DRBDNode) bool { return n.Name == name })
 		peer, _ := tx.Resources.Get(r.Definition, name)
-		if at < 0 || r.Inactive || peer.Inactive {
+		if at < 0 || r.Inactive || peer.Inactive || canSwitchTLS(tx.World, r.Node) {
 			continue
 		}
 		had, wants := effectiveNet(before, before.Connections[at]).WantsTLS(), effectiveNet(after, c).WantsTLS()
@@ -38,14 +38,20 @@ func checkTLSChange(tx *model.Tx, r *model.Resource, before, after *link.DRBD) e
 		}
 		return apierror.New(v1.FailInvalidProp, "Property '%s' of resource '%s' cannot be changed now.",
 			keyTLS, r.Definition).
-			Because("DRBD cannot switch the existing connection between '%s' and '%s'", r.Node, name).
-			Fix("Run 'resource deactivate' for all replicas but one, change the property, and activate them again. "+
+			Because("the satellite on '%s' is too old to switch its connection to '%s'", r.Node, name).
+			Fix("Upgrade the satellite. "+
 				"To change only other resources, first set this one's current value with "+
 				"'resource-definition set-property %s %s %s'.", r.Definition, keyTLS,
 				map[bool]string{true: "yes", false: "no"}[had]).
 			Ref("RscDfn", r.Definition)
 	}
 	return nil
+}
+
+// canSwitchTLS is true for a node that has not reported yet, because the switch waits for it.
+func canSwitchTLS(w *model.World, node string) bool {
+	st, ok := w.NodeStatus.Get(node)
+	return !ok || st.Host == nil || st.Host.CanSwitchTLS
 }
 
 // mayBeEncrypted is false for a connection that asks for TLS but runs without it, or not at all. Giving up TLS must be
@@ -71,10 +77,83 @@ func mayBeEncrypted(w *model.World, a, b *model.Resource) bool {
 
 // whyNoTLS returns "" unless the node is known to lack TLS.
 func whyNoTLS(w *model.World, node string) string {
-	if t, isKnown := toolsOf(w, node); isKnown {
+	if t, isKnown := toolsOf(w, node); isKnown && t.CheckTLS() != "" {
 		return t.CheckTLS()
 	}
+	if report := w.TLSReport(node); report != nil {
+		return report.Problem
+	}
 	return ""
+}
+
+// checkHandshakeDaemon rejects a new replica that could not connect because its node's tlshd does not work.
+func checkHandshakeDaemon(w *model.World, d *model.Definition, node string) error {
+	report := w.TLSReport(node)
+	if report == nil || report.Problem == "" || !requiresTLS(w, d, "", "") {
+		return nil
+	}
+	return gap{node: node, key: keyTLS, reason: report.Problem, fix: report.Correction}.refusal(d)
+}
+
+// TLSConflict says which other option of the connection between two nodes rules out the TLS that it asks for, or
+// returns "".
+func TLSConflict(w *model.World, d *model.Definition, a, b string) string {
+	return tlsConflict(propLevels(w, d.Group, d.Name, a, b))
+}
+
+func tlsConflict(levels []prop.Level) string {
+	if value, _ := prop.Get(keyTLS, levels...); !prop.IsTrue(value) {
+		return ""
+	}
+	net := drbd.NetOptions{}
+	for _, name := range []string{"transport", "load-balance-paths"} {
+		net[name], _ = prop.Get(namespace+name, levels...)
+	}
+	return net.TLSConflict()
+}
+
+// checkTLSConflict rejects a new conflict, also at a level that has no connections yet.
+func checkTLSConflict(before, after []prop.Level) error {
+	conflict := tlsConflict(after)
+	if conflict == "" || tlsConflict(before) != "" {
+		return nil
+	}
+	option, _ := prop.Resolve(keyTLS, after...)
+	return apierror.New(v1.FailInvalidProp, "Property '%s', set on %s, could not take effect.", keyTLS, option.Name).
+		Because("%s", conflict).Fix("Use either TLS or the other setting.")
+}
+
+// RecordUseOfTLS is the rule that sets model.Controller.UsesReplicationTLS.
+func RecordUseOfTLS(tx *model.Tx) {
+	if c := tx.Controller(); c != nil && !c.UsesReplicationTLS && asksForTLS(tx) {
+		next := *c
+		next.UsesReplicationTLS = true
+		tx.SetController(&next)
+	}
+}
+
+func asksForTLS(tx *model.Tx) (found bool) {
+	check := func(props map[string]string) { found = found || prop.IsTrue(props[keyTLS]) }
+	// Reports count too, because a database of an earlier version may already have the property.
+	for name := range tx.Touched().Definitions {
+		if d, ok := tx.Definitions.Get(name); ok {
+			check(d.Props)
+		}
+		for c := range tx.ResourceConns.Under(name) {
+			check(c.Props)
+		}
+	}
+	if !tx.Touched().Durable && len(tx.Touched().DirectNodes) == 0 {
+		return found
+	}
+	check(tx.Props())
+	for g := range tx.Groups.All {
+		check(g.Props)
+	}
+	for c := range tx.NodeConns.All {
+		check(c.Props)
+	}
+	return found
 }
 
 // requiresTLS reports whether a resource asks for TLS between two nodes, or by default if their names are empty.

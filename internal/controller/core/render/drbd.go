@@ -59,6 +59,7 @@ func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *mo
 			out.Connections = map[string]v1.DrbdConnection{}
 		}
 		out.Connections[l.Peer] = v1.DrbdConnection{
+			TLS:       l.TLS,
 			Connected: l.State == drbd.Connected,
 			Message:   connectionMessage(l.State),
 		}

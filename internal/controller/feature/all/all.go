@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/node"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/replicationtls"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/scrub"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/settings"
@@ -32,6 +33,7 @@ func Features() []feature.Feature {
 		snapshot.Feature(),
 		backup.Feature(),
 		doctor.Feature(),
+		replicationtls.Feature(),
 		gateway.Feature(),
 		scrub.Feature(),
 		node.Feature(),

@@ -61,6 +61,10 @@ func scenarios() []scenario {
 			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 				d.Scrubs = &model.Scrubs{Running: &model.Scrub{Phase: model.ScrubCompare}}
 			}},
+		{workflow: "switch TLS", wantMissing: "closed the connection",
+			change: func(_ *model.Tx, d *model.Definition, a, b *model.Resource) {
+				d.DRBD.TLSSwitch = &model.TLSSwitch{A: a.Node, B: b.Node}
+			}},
 		{workflow: "node maintenance", wantMissing: "the end of the maintenance", wantCorrection: true,
 			change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				tx.PutNode(&model.Node{Name: a.Node, Type: model.NodeSatellite, Maintenance: &model.Maintenance{}})

@@ -64,6 +64,7 @@ func adopt(tx *model.Tx, r *route.Request, in *v1.NodeAdopt) ([]v1.ApiCallRc, er
 	next := *n
 	now := tx.Now
 	next.Identity, next.TrustsOldCA, next.HostReplacedAt = "", false, &now
+	next.Certificate = nil
 	tx.PutNode(&next)
 	if st, ok := tx.NodeStatus.Get(n.Name); ok {
 		// Retry a connection that was previously rejected.
@@ -94,7 +95,7 @@ func revoke(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	authority.RevokedIdentities = append(slices.Clone(authority.RevokedIdentities), n.Identity)
 	tx.SetAuthority(&authority)
 	next := *n
-	next.TrustsOldCA = false
+	next.TrustsOldCA, next.Certificate = false, nil
 	tx.PutNode(&next)
 	nodetoken.Revoke(tx, n)
 	rc := apicall.Info(v1.Modified, "The key and the node token of node '"+n.Name+"' are revoked.")

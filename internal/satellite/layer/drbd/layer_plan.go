@@ -113,15 +113,16 @@ var localNodeIDPattern = regexp.MustCompile(`\n        node-id ([0-9]+);\n    }\
 // buildObserved combines the scan and probe results for a resource.
 func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) ObservedState {
 	o := ObservedState{
-		File:           probed.file,
-		LastApplied:    probed.lastApplied,
-		RunningSecret:  probed.runningConfig.Secret,
-		RunningTLS:     probed.runningTLS,
-		Stalls:         probed.stalls,
-		ZeroingRecords: probed.zeroingRecords,
-		Lower:          map[int]BackingDevice{},
-		Others:         scanned.states,
-		ThinSpace:      in.ThinSpace,
+		File:             probed.file,
+		LastApplied:      probed.lastApplied,
+		RunningSecret:    probed.runningConfig.Secret,
+		RunningTLS:       probed.runningTLS,
+		FailedHandshakes: probed.failedHandshakes,
+		Stalls:           probed.stalls,
+		ZeroingRecords:   probed.zeroingRecords,
+		Lower:            map[int]BackingDevice{},
+		Others:           scanned.states,
+		ThinSpace:        in.ThinSpace,
 	}
 	if in.Resource.DRBD != nil {
 		o.UnreliablePeers = in.Resource.DRBD.UnreliablePeers

@@ -145,15 +145,17 @@ func (v reportBuilder) layerReport(vol Volume, d Device, running bool) link.Laye
 // report returns the resource-level state.
 func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 	rep := &link.DRBDReport{
-		Warnings:      plan.Warnings,
-		Unapplied:     plan.Unapplied,
-		ClearText:     plan.ClearText,
-		TLSBlocker:    plan.TLSBlocker,
-		ConfigApplied: plan.ConfigApplied,
-		Adjusting:     plan.Adjusts,
-		Stalled:       plan.Stalled,
-		AwaitsPeer:    plan.AwaitsPeer,
-		Forgotten:     completedForgetRequests(v.in.Resource, v.o, v.w),
+		Warnings:         plan.Warnings,
+		Unapplied:        plan.Unapplied,
+		ClearText:        plan.ClearText,
+		StillEncrypted:   plan.StillEncrypted,
+		FailedHandshakes: plan.FailedHandshakes,
+		TLSBlocker:       plan.TLSBlocker,
+		ConfigApplied:    plan.ConfigApplied,
+		Adjusting:        plan.Adjusts,
+		Stalled:          plan.Stalled,
+		AwaitsPeer:       plan.AwaitsPeer,
+		Forgotten:        completedForgetRequests(v.in.Resource, v.o, v.w),
 	}
 	if plan.ConfigApplied {
 		rep.Withdrawn = v.w.Withdrawn
@@ -165,23 +167,25 @@ func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 	rep.Role, rep.MayPromote, rep.PromotionScore = s.Role, s.MayPromote.Pointer(), s.PromotionScore
 	rep.Suspended = s.Suspended.reasons()
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
-		rep.Links = append(rep.Links, v.linkReport(id, s.Connections[id], plan.Marks))
+		rep.Links = append(rep.Links, v.linkReport(id, s.Connections[id], plan))
 	}
 	return rep
 }
 
-func (v reportBuilder) linkReport(id int, l Link, marks map[peerVolume]link.MarkState) link.DRBDLink {
+func (v reportBuilder) linkReport(id int, l Link, plan Outcome) link.DRBDLink {
 	out := link.DRBDLink{Peer: l.Name, NodeID: id, State: l.Connection, Role: l.PeerRole}
 	if i := slices.IndexFunc(v.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id }); i >= 0 {
 		out.Peer = v.w.Resource.Nodes[i].Name
 	}
+	out.TLS = v.o.RunningTLS[id] && !slices.Contains(plan.ClearText, out.Peer)
 	if out.Peer == "" {
 		out.Peer = fmt.Sprintf("node id %d", id)
 	}
 	for _, n := range slices.Sorted(maps.Keys(l.Volumes)) {
 		p := l.Volumes[n]
 		out.Volumes = append(out.Volumes, link.DRBDPeerVolume{Number: n, Replication: p.Replication, Disk: p.Disk,
-			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB), MarkState: marks[peerVolume{id, n}]})
+			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB),
+			MarkState: plan.Marks[peerVolume{id, n}]})
 	}
 	return out
 }

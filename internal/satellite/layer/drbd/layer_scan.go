@@ -75,8 +75,9 @@ type probeResult struct {
 	// runningConfig is the configuration in the kernel. It is only read if Holdfast has no file for the
 	// resource. Its secret must never be displayed.
 	runningConfig RunningConfig
-	// runningTLS is that of ObservedState.
-	runningTLS map[int]bool
+	// runningTLS and failedHandshakes are those of ObservedState.
+	runningTLS       map[int]bool
+	failedHandshakes []int
 	// failedDisks contains the volumes with a disk failure that has not been handled yet.
 	failedDisks map[int]bool
 	// awaitsDiskEvent is set while it is unknown why a disk was detached.
@@ -116,12 +117,13 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 			return nil, err
 		}
 	}
-	if running && !in.Down && scanned.tools.ShowsTLS() && mentionsTLS(in.Resource.DRBD) {
+	concernsTLS := mentionsTLS(in.Resource.DRBD) || recordsTLS(p.file) || recordsTLS(p.lastApplied)
+	if running && !in.Down && scanned.tools.ShowsTLS() && concernsTLS {
 		config, err := readRunningConfig(ctx, h, in.Resource.Name)
 		if err != nil {
 			return nil, err
 		}
-		p.runningTLS = config.TLS
+		p.runningTLS, p.failedHandshakes = config.TLS, readFailedHandshakes(ctx, h, &state, config.TLS)
 	}
 	me, member := memberOf(in.Resource, scanned.uname)
 	disksUnused := in.Down || !member || ignoresDisks(in.Resource.DRBD, me)

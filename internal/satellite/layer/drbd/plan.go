@@ -81,6 +81,8 @@ type DesiredState struct {
 	RecentReconnects []int
 	// CancelDiscard lists the node IDs of peers for which an earlier Discard is canceled.
 	CancelDiscard []int
+	// SwitchTLS is that of link.DRBD.
+	SwitchTLS *link.TLSSwitch
 	// HandlerWarnings name the handlers that were omitted, with the reasons.
 	HandlerWarnings []string
 	// ForceUpToDate requests that the local disks be marked UpToDate if the disks of all replicas are
@@ -137,8 +139,10 @@ type ObservedState struct {
 	Others map[string]State
 	// RunningSecret is the kernel's shared secret according to drbdsetup show, or empty if it is unknown.
 	RunningSecret string
-	// RunningTLS is RunningConfig.TLS. It is nil if it is unknown, or if no connection asks for TLS.
+	// RunningTLS is RunningConfig.TLS. It is nil if it is unknown, or if no connection asks for TLS or has it.
 	RunningTLS map[int]bool
+	// FailedHandshakes lists the node IDs of the peers that are StandAlone after a failed TLS handshake.
+	FailedHandshakes []int
 	// Stalls lists the DRBD operations that will not complete without intervention.
 	Stalls []Stall
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
@@ -180,9 +184,9 @@ type Outcome struct {
 	Waiting []string
 	// Warnings are problems to report to the user.
 	Warnings []string
-	// Unapplied, ClearText and TLSBlocker are those of link.DRBDReport.
-	Unapplied, ClearText []string
-	TLSBlocker           string
+	// Unapplied, ClearText, StillEncrypted, FailedHandshakes and TLSBlocker are those of link.DRBDReport.
+	Unapplied, ClearText, StillEncrypted, FailedHandshakes []string
+	TLSBlocker                                             string
 	// RescanAfter is that of layer.Output.
 	RescanAfter time.Duration
 	// AwaitsPeer is that of link.DRBDReport.
@@ -238,8 +242,8 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 		return p.out, nil
 	}
 	for _, stage := range []func() error{p.signalLostQuorum, p.checkTLS, p.prepareDisks, p.renderConfig, p.detach,
-		p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow,
-		p.forgetPeers} {
+		p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS, p.apply, p.limitResyncs,
+		p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -265,6 +269,8 @@ type planner struct {
 	omittedDisks []int
 	// tlsModes holds the decisions of checkTLS by node ID.
 	tlsModes map[int]tlsMode
+	// tlsChanges lists the peers whose connection becomes blocked or unblocked.
+	tlsChanges []Node
 	// forceAdjust applies the configuration even if DRBD already runs it.
 	forceAdjust bool
 	// stop ends the plan early. The remaining stages have to wait for a later round.
@@ -350,7 +356,8 @@ func (p *planner) addWarnings() {
 		return
 	}
 	for _, n := range p.w.Resource.linkedPeers() {
-		if l, ok := s.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone && !p.out.Adjusts {
+		isExplained := p.out.Adjusts || slices.Contains(p.o.FailedHandshakes, n.NodeID)
+		if l, ok := s.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone && !isExplained {
 			p.out.Warnings = append(p.out.Warnings, fmt.Sprintf(
 				"The connection to %s is StandAlone: an administrator disconnected it, or DRBD detected a split brain.",
 				n.Name))

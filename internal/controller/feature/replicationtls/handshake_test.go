@@ -1,0 +1,142 @@
+package replicationtls_test
+
+import (
+	"bytes"
+	"context"
+	"testing"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
+)
+
+// interrupt makes n1 and n2 shake hands again.
+func (f *fixture) interrupt() {
+	f.Network.Cut("n1", "n2")
+	f.Network.Heal("n1", "n2")
+	settle()
+}
+
+func TestDeadDaemon(t *testing.T) {
+	run(t, 3, "three", func(_ *testing.T, f *fixture) {
+		f.setTLS("yes")
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonDead)
+		settle()
+		f.expect("n1=n2 n1=n3 n2=n3")
+		f.expectAlert("n2 cannot establish", "tlshd is not running")
+		f.StopController()
+		f.interrupt()
+		f.expect("n1=n3 n2=n3")
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonSupervised)
+		settle()
+		f.expect("n1=n2 n1=n3 n2=n3")
+	})
+}
+
+func TestForeignCertificate(t *testing.T) {
+	run(t, 3, "three", func(_ *testing.T, f *fixture) {
+		f.setTLS("yes")
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		f.interrupt()
+		f.expect("n1=n3 n2=n3")
+		f.expectAlert("TLS handshake of n1 with n2 fails", "certificate")
+		if alerts := f.AlertsOfKind(v1.AlertStandAlone); len(alerts) > 0 {
+			f.t.Errorf("a split brain is suspected: %+v", alerts)
+		}
+	})
+}
+
+func TestAdministratorsDisconnectIsKept(t *testing.T) {
+	run(t, 3, "three", func(t *testing.T, f *fixture) {
+		f.setTLS("yes")
+		f.StopController()
+		disconnect := hostio.Command("drbdsetup", "disconnect", "data", "1")
+		if _, err := hostio.RunChecked(t.Context(), f.Node("n1").Machine, disconnect); err != nil {
+			t.Fatal(err)
+		}
+		settle()
+		f.expect("n1=n3 n2=n3")
+	})
+}
+
+func TestRotationKeepsAnOfflineNodeTrusted(t *testing.T) {
+	run(t, 3, "three", func(_ *testing.T, f *fixture) {
+		f.setTLS("yes")
+		f.Node("n2").Stop()
+		f.Must("POST", "/v1/controller/rotate-ca", nil)
+		settle()
+		f.interrupt()
+		f.expect("n1=n2 n1=n3 n2=n3")
+	})
+}
+
+func TestLostNodeIsNoLongerTrusted(t *testing.T) {
+	run(t, 4, "three", func(t *testing.T, f *fixture) {
+		f.setTLS("yes")
+		certificate, _ := f.Node("n4").Machine.ReadFile(t.Context(), "/var/lib/tlshd-certificate.pem")
+		isTrusted := func() bool {
+			trusted, _ := f.Node("n1").Machine.ReadFile(t.Context(), "/var/lib/tlshd-trust.pem")
+			return bytes.Contains(trusted, certificate)
+		}
+		before := isTrusted()
+		f.Node("n4").Stop()
+		settle()
+		f.Must("DELETE", "/v1/nodes/n4/lost", nil)
+		settle()
+		if after := isTrusted(); !before || after {
+			t.Errorf("n4 is trusted: %v before, %v after", before, after)
+		}
+	})
+}
+
+type renamedHost struct {
+	link.Peer
+	uname string
+}
+
+func (p renamedHost) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
+	w, err := p.Peer.Hello(ctx, h)
+	w.Uname = p.uname
+	return w, err
+}
+
+func TestNoCertificateForAnotherHost(t *testing.T) {
+	for _, uname := range []string{"n1", "N1", "n1.", "*"} {
+		run(t, 4, "three", func(t *testing.T, f *fixture) {
+			f.setTLS("yes")
+			f.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
+				if n.Name == "n4" {
+					return renamedHost{p, uname}
+				}
+				return p
+			}
+			for range 2 {
+				f.StopController()
+				f.StartController()
+				settle()
+				if n, _ := f.World().Nodes.Get("n4"); n.Certificate != nil {
+					t.Errorf("n4 has a certificate for %q", n.Certificate.Host)
+				}
+			}
+			f.interrupt()
+			f.expect("n1=n2 n1=n3 n2=n3")
+		})
+	}
+}
+
+func TestOwnDaemons(t *testing.T) {
+	run(t, 3, "three", func(_ *testing.T, f *fixture) {
+		f.Node("n1").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		f.setTLS("yes")
+		f.expect("n1-n3 n1=n2 n2-n3")
+		f.expectAlert("not encrypted", "your own certificates")
+		f.Node("n3").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		settle()
+		f.expect("n1=n2 n1=n3 n2=n3")
+		f.ExpectAlerts()
+	})
+}

@@ -1,0 +1,86 @@
+package simhost
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"slices"
+)
+
+// tlshdDir is the state directory of the simulated satellites.
+const tlshdDir = "/var/lib/"
+
+// TLSDaemon is the state of a host's tlshd.
+type TLSDaemon int
+
+// The states of tlshd.
+const (
+	// TLSDaemonSupervised is Holdfast's daemon, which runs whenever it has a configuration.
+	TLSDaemonSupervised TLSDaemon = iota
+	// TLSDaemonDead is a daemon that does not run.
+	TLSDaemonDead
+	// TLSDaemonExternal is an administrator's daemon. All of them have certificates of the same CA.
+	TLSDaemonExternal
+)
+
+// SetTLSDaemon changes the state of tlshd. That does not affect established connections.
+func (d *DRBD) SetTLSDaemon(state TLSDaemon) { d.m.withLock(func() { d.tlshd = state }) }
+
+// ProbeTLSDaemon reports whether any tlshd is running, and whether it is Holdfast's.
+func (d *DRBD) ProbeTLSDaemon() (isRunning, isSupervised bool) {
+	d.m.withLock(func() { isRunning, isSupervised = d.hasTLSDaemon(), d.tlshd == TLSDaemonSupervised })
+	return isRunning, isRunning && isSupervised
+}
+
+func (d *DRBD) hasTLSDaemon() bool {
+	isConfigured := d.m.files.at(tlshdDir+"tlshd.conf") != nil
+	return d.tlshd == TLSDaemonExternal || (d.tlshd == TLSDaemonSupervised && isConfigured)
+}
+
+// shakeHands models the TLS handshakes of a connection as ktls-utils 1.0.0 and DRBD 9.3.3 perform them. An end that has
+// no daemon, or rejects its peer, becomes StandAlone. The other end only sees a timeout, and keeps trying.
+func (l *drbdLink) shakeHands(o *drbdLink) (isDone bool) {
+	here, there := l.res.d, o.res.d
+	switch {
+	case !here.hasTLSDaemon():
+		l.failHandshake(-3)
+	case !there.hasTLSDaemon():
+		o.failHandshake(-3)
+	case !here.trusts(there, l.name):
+		l.failHandshake(-13)
+	case !there.trusts(here, o.name):
+		o.failHandshake(-13)
+	default:
+		l.logConnection("conn( Connecting -> Connected )")
+		o.logConnection("conn( Connecting -> Connected )")
+		return true
+	}
+	return false
+}
+
+func (l *drbdLink) failHandshake(errno int) {
+	l.logConnection(fmt.Sprintf("Failed to initiate connection, err=%d", errno))
+	l.drop(linkStandAlone)
+}
+
+func (l *drbdLink) logConnection(text string) {
+	d := l.res.d
+	d.log = fmt.Appendf(d.log, "[%d.000000] drbd %s %s: %s\n", d.logLineCount, l.res.name, l.name, text)
+	d.logLineCount++
+}
+
+// trusts reports whether the trust store lists the peer's certificate, and whether that has the expected name.
+func (d *DRBD) trusts(peer *DRBD, name string) bool {
+	if d.tlshd == TLSDaemonExternal || peer.tlshd == TLSDaemonExternal {
+		return d.tlshd == peer.tlshd
+	}
+	trusted, _ := d.m.readFile(tlshdDir + "tlshd-trust.pem")
+	presented, _ := peer.m.readFile(tlshdDir + "tlshd-certificate.pem")
+	block, _ := pem.Decode(presented)
+	if block == nil || !bytes.Contains(trusted, presented) {
+		return false
+	}
+	c, err := x509.ParseCertificate(block.Bytes)
+	return err == nil && slices.Contains(c.DNSNames, name)
+}
