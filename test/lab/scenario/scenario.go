@@ -118,6 +118,8 @@ func featureScenarios(drbd []string) []Scenario {
 			Run: haAgentDecides},
 		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Targets: []string{"images"},
 			Run: satelliteImage},
+		{Name: "tls/under-load", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsUnderLoad},
+		{Name: "tls/fails-closed", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsFailsClosed},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/luks-thin", Modules: drbd, Binaries: true, Run: thinLUKS},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},

@@ -21,7 +21,7 @@ func toolsUpgrade(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.startLoad(ctx, t, one, "vol")
 	expectTLSRefusal := func(cause string) {
 		t.Helper()
-		out := c.outputOf(ctx, "resource-definition", "set-property", "vol", "DrbdOptions/Net/tls", "yes")
+		out := c.outputOf(ctx, "resource-definition", "set-property", "vol", keyTLS, "yes")
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), cause) {
 			t.Fatalf("want a refusal with %q:\n%s", cause, out)
 		}
@@ -37,7 +37,8 @@ func toolsUpgrade(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 		c.awaitWrites(ctx, t, one)
 	}
-	expectTLSRefusal("cannot switch the existing connection")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", keyTLS, "yes")
+	c.awaitTLSAlert(ctx, t, "tlshd is not running")
 	c.stopLoad(ctx, t, one)
 	for _, n := range l.Nodes() {
 		c.verifyLoad(ctx, t, n, "vol")

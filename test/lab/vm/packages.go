@@ -26,15 +26,22 @@ func (l *Lab) AddPackages(ctx context.Context, names ...string) error {
 // PackageArchive returns the path of a cached tar file with the content of Debian packages and of the
 // dependencies that the VMs do not have. VM 1 must be running.
 func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, error) {
-	work := filepath.Join(l.config.CacheDir, "packages-"+suite)
+	installed := func() ([]byte, error) { return l.Node(1).Get(ctx, "/var/lib/dpkg/status") }
+	return l.archiveOf(ctx, suite, sources(l.config.Mirror), installed, names)
+}
+
+// archiveOf packs packages of a release. installed returns the dpkg status of the packages that are left out.
+func (l *Lab) archiveOf(
+	ctx context.Context, release string, sources []string, installed func() ([]byte, error), names []string,
+) (string, error) {
+	work := filepath.Join(l.config.CacheDir, "packages-"+release)
 	archive := filepath.Join(work, strings.Join(names, "+")+".tar")
 	if _, err := os.Stat(archive); err == nil {
 		return archive, nil
 	}
-	status, err := l.Node(1).Get(ctx, "/var/lib/dpkg/status")
+	status, err := installed()
 	err = errors.Join(err, os.MkdirAll(work, 0o755), os.WriteFile(filepath.Join(work, "status"), status, 0o644),
-		os.WriteFile(filepath.Join(work, "sources.list"), []byte(strings.Join(sources(l.config.Mirror), "\n")+"\n"),
-			0o644))
+		os.WriteFile(filepath.Join(work, "sources.list"), []byte(strings.Join(sources, "\n")+"\n"), 0o644))
 	if err == nil {
 		_, err = run(ctx, "sh", append([]string{"-c", packagesScript, "sh", archive, work}, names...)...)
 	}
@@ -46,11 +53,16 @@ func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, erro
 
 // Unpack extracts a tar file from the host into the root directory of all VMs.
 func (l *Lab) Unpack(ctx context.Context, archive string) error {
+	return l.unpackWith(ctx, archive, "tar -C / --keep-directory-symlink -xf /run/unpack.tar; rm /run/unpack.tar")
+}
+
+// unpackWith copies a tar file to /run/unpack.tar on all VMs, and runs a script there.
+func (l *Lab) unpackWith(ctx context.Context, archive, script string) error {
 	return l.Each(ctx, func(ctx context.Context, n *Node) error {
 		if err := n.putHostFile(ctx, archive, "/run/unpack.tar", 0o600); err != nil {
 			return err
 		}
-		_, err := n.Shell(ctx, "tar -C / --keep-directory-symlink -xf /run/unpack.tar; rm /run/unpack.tar")
+		_, err := n.Shell(ctx, script)
 		return err
 	})
 }
