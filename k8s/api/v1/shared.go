@@ -163,8 +163,8 @@ type InternalTLS struct {
 	// CAReference names the certificate authority that signs the peer's certificate.
 	// +optional
 	CAReference *CAReference `json:"caReference,omitempty"`
-	// TLSHandshakeDaemon is accepted but has no effect. Satellites use the host network, where the host's
-	// tlshd serves DRBD.
+	// TLSHandshakeDaemon runs tlshd on each node, which DrbdOptions/Net/tls needs. It uses the user-provided
+	// certificates if there are any, and the cluster's otherwise.
 	// +optional
 	TLSHandshakeDaemon bool `json:"tlsHandshakeDaemon,omitempty"`
 }

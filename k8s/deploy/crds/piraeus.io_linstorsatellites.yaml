@@ -208,8 +208,8 @@ spec:
                     type: string
                   tlsHandshakeDaemon:
                     description: |-
-                      TLSHandshakeDaemon is accepted but has no effect. Satellites use the host network, where the host's
-                      tlshd serves DRBD.
+                      TLSHandshakeDaemon runs tlshd on each node, which DrbdOptions/Net/tls needs. It uses the user-provided
+                      certificates if there are any, and the cluster's otherwise.
                     type: boolean
                 type: object
               ipFamilies:

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -84,6 +85,27 @@ func TestWatchdogFollowsSatellitePatches(t *testing.T) {
 		}
 	}
 	checkPods(t, all)
+}
+
+func TestHandshakeDaemon(t *testing.T) {
+	for secret, wantArgs := range map[string]string{"": "[tlshd]", "own": "[tlshd /etc/linstor-link]"} {
+		s := &v1.LinstorSatelliteSpec{}
+		s.InternalTLS = &v1.InternalTLS{TLSHandshakeDaemon: true, SecretName: secret}
+		all, err := RenderSatellite(testSettings(), "n1", s, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkPods(t, all)
+		pod := podOf(all[1])
+		daemon := findByName(pod["containers"], handshakeDaemonName)
+		if got := fmt.Sprint(daemon["args"]); got != wantArgs || pod["hostNetwork"] != true {
+			t.Errorf("want the host's network and the arguments %s in\n%s", wantArgs, toYAML(t, all[1:], nil))
+		}
+		hasSecret := findByName(daemon["volumeMounts"], "link-tls") != nil
+		if findByName(daemon["volumeMounts"], "var-lib-linstor-d") == nil || hasSecret != (secret != "") {
+			t.Errorf("mounts = %v", daemon["volumeMounts"])
+		}
+	}
 }
 
 func TestWatchdogHasItsOwnPod(t *testing.T) {

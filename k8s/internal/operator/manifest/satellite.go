@@ -50,7 +50,7 @@ func RenderSatellite(
 	if err != nil {
 		return nil, err
 	}
-	watchdog, err := renderWatchdog(s, node, all, spec.Patches)
+	watchdog, err := renderWatchdog(s, node, all, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +62,12 @@ func RenderSatellite(
 		u.SetName(u.GetName() + cmp.Or(spec.ResourceNameSuffixSeparator, ".") + node)
 	}
 	if t := spec.InternalTLS; t != nil && t.CertManager != nil {
+		usages := []any{"server auth"}
+		if t.TLSHandshakeDaemon {
+			usages = append(usages, "client auth")
+		}
 		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"),
-			[]any{"server auth"}, node))
+			usages, node))
 	}
 	return all, nil
 }
