@@ -81,6 +81,10 @@ type Welcome struct {
 	CanRotate bool `json:"can_rotate,omitempty"`
 	// CanTrackWrites reports that the satellite supports DRBDVolume.Day0Bitmap.
 	CanTrackWrites bool `json:"can_track_writes,omitempty"`
+	// CanSwitchTLS reports that the satellite supports DRBD.SwitchTLS.
+	CanSwitchTLS bool `json:"can_switch_tls,omitempty"`
+	// ReplicationKey is the public key (PKIX) for NodeTLS.Certificate.
+	ReplicationKey []byte `json:"replication_key,omitempty"`
 	// Stamp is the Stamp of the last set that the satellite has accepted, even before a restart.
 	Stamp string `json:"stamp,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.

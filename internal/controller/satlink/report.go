@@ -41,6 +41,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		CanCopy:              w.CanCopy,
 		CanRotate:            w.CanRotate,
 		CanTrackWrites:       w.CanTrackWrites,
+		CanSwitchTLS:         w.CanSwitchTLS,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,
 		LayerSet:             map[v1.LayerType]bool{},
