@@ -9,8 +9,9 @@ import (
 )
 
 // probeWait is how long a controller waits for a fresh capability probe if a cached result exists. The probe
-// runs the tools of every layer, so a heavily loaded host would otherwise never complete the handshake.
-const probeWait = 2 * time.Second
+// runs the tools of every layer, so a heavily loaded host would otherwise never complete the handshake. The controller
+// gives up after 20 seconds, and may have to wait twice.
+const probeWait = 6 * time.Second
 
 // probeTimeout limits a probe whose tools hang. The results up to that point are used.
 const probeTimeout = time.Minute
