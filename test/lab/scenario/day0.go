@@ -157,7 +157,11 @@ done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 	want := v.checksum(ctx, t, n1, device)
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", v.name, "--unset-c-max-rate")
 	for _, n := range []*vm.Node{n1, n2} {
-		c.runCLI(ctx, t, "resource", "toggle-disk", n.Name(), v.name, "--diskless")
+		// A source that joins a running sync can keep stale marks, which a scrub has to clear first.
+		c.await(ctx, t, "the removal of the disk on "+n.Name(), func() (bool, string) {
+			out, err := c.client(ctx, "resource", "toggle-disk", n.Name(), v.name, "--diskless")
+			return err == nil, out
+		})
 	}
 	start := time.Now()
 	c.runCLI(ctx, t, "resource", "toggle-disk", "n2", v.name, "--storage-pool", pool)
