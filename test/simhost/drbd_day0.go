@@ -75,3 +75,12 @@ func (d *DRBD) restoreMD(c hostio.Cmd, o options, dev *Device) hostio.Result {
 	d.m.noteChange()
 	return ok("Successfully restored meta data\n")
 }
+
+// InterruptResize leaves the metadata of an attached volume as a power cut during a resize does.
+func (d *DRBD) InterruptResize(resource string, volume int) {
+	d.net.change(func() {
+		md := d.res[resource].vols[volume].md
+		md.NoActivityLog = true
+		delete(md.Dirty, noPeer)
+	})
+}

@@ -42,6 +42,8 @@ type drbdMD struct {
 	SeenDiskful                                            map[int]bool `json:"Seen"`
 	KnownNodes                                             map[int]bool `json:"Exists"`
 	Consistent, UpToDate, Primary, CrashedPrimary, Unclean bool
+	// NoActivityLog is set from an interrupted resize until the next attach.
+	NoActivityLog bool `json:",omitempty"`
 	// AgreedKiB is the size that the peers agreed on.
 	AgreedKiB int64
 	// DeviceBytes is the size that the device had when the internal metadata was placed at its end.
@@ -302,7 +304,8 @@ func (d *drbdMD) flagWord() (w uint32) {
 	for _, f := range []struct {
 		on  bool
 		bit uint32
-	}{{d.Consistent, 1}, {d.Primary, 2}, {d.UpToDate, 0x10}, {d.CrashedPrimary, 0x40}, {!d.Unclean, 0x80}} {
+	}{{d.Consistent, 1}, {d.Primary, 2}, {d.UpToDate, 0x10}, {d.CrashedPrimary, 0x40}, {!d.Unclean, 0x80},
+		{d.NoActivityLog, 0x100}} {
 		if f.on {
 			w |= f.bit
 		}

@@ -184,7 +184,7 @@ func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Res
 func (v *drbdVol) finishAttach(
 	dev, mdDev *Device, d *drbdMD, lower, meta string, opts map[string]string, maxKiB int64,
 ) {
-	d.NodeID = v.res.nodeID
+	d.NodeID, d.NoActivityLog = v.res.nodeID, false
 	v.res.d.recordSize(strconv.Itoa(v.minor), dev)
 	if d.Device == 0 {
 		d.Device = v.res.d.net.newUUID()

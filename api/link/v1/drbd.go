@@ -304,6 +304,8 @@ type DRBDVolumeReport struct {
 	CurrentUUID string `json:"current,omitempty"`
 	// NeverSynced reports that the metadata was read, and proves that the disk has never received any data.
 	NeverSynced bool `json:"never_synced,omitempty"`
+	// Day0BitmapLost reports that the disk no longer has the bitmap of DRBDVolume.Day0Bitmap.
+	Day0BitmapLost bool `json:"day0_bitmap_lost,omitempty"`
 	// Grown is the requested grow step, once this node has completed its part of that step.
 	Grown GrowStep `json:"grown,omitempty"`
 }

@@ -1,6 +1,9 @@
 package drbd
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Day0NodeID is the node ID that no replica has, so that it can name a disk's day-0 bitmap.
 //
@@ -26,4 +29,18 @@ func Day0GI(s Start, day0 UUID) SetGI {
 		return SetGI{Day0NodeID, Day0BitmapUUID(day0).String()}
 	}
 	return SetGI{Day0NodeID, fmt.Sprintf("%s:%s:::1:1", day0, Day0BitmapUUID(day0))}
+}
+
+// WithdrawDay0GI takes the UUID of a day-0 bitmap away from a node ID. With addToHistory, it also makes sure that the
+// history has the UUID. drbdmeta can set only its first two entries.
+func WithdrawDay0GI(nodeID int, uuid UUID, history []UUID, addToHistory bool) SetGI {
+	arg := ":" + (uuid ^ unusedGenerationMask).String()
+	switch {
+	case !addToHistory || slices.Contains(history, uuid): // nothing to add
+	case len(history) == 0:
+		arg += ":" + uuid.String()
+	default:
+		arg += "::" + uuid.String()
+	}
+	return SetGI{nodeID, arg}
 }

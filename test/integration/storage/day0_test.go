@@ -148,6 +148,19 @@ func TestFullSyncWithoutProof(t *testing.T) {
 			c.create("web", "n1")
 			c.setProp("DrbdOptions/ForceInitialSync", "True")
 		},
+		"new generation": func(c day0Fixture) {
+			c.create("web", "n1")
+			c.Must("PUT", "/v1/resource-definitions/web/volume-definitions/0",
+				v1.VolumeDefinitionModify{OverrideProps: map[string]string{"DrbdCurrentGi": "1234567812345678"}})
+		},
+		"offline during a removal": func(c day0Fixture) {
+			c.create("web", "n1", "n2", "n3")
+			c.PowerOff("n1")
+			c.Must("PUT", webReplicas+"/n2/toggle-disk/diskless", nil)
+			time.Sleep(time.Minute)
+			c.PowerOn("n1")
+			time.Sleep(time.Minute)
+		},
 		"no spare slot": func(c day0Fixture) {
 			c.setProp("PeerSlotsNewResource", "1")
 			c.create("web", "n1")
@@ -163,8 +176,10 @@ func TestFullSyncWithoutProof(t *testing.T) {
 				prepare(c)
 				c.WriteData("n1", "data")
 				sources := []string{"n1"}
-				if c.DiskStates("web")["n4"] == "UpToDate" {
-					sources = append(sources, "n4")
+				for _, n := range []string{"n3", "n4"} {
+					if c.DiskStates("web")[n] == "UpToDate" {
+						sources = append(sources, n)
+					}
 				}
 				c.expectSync("web", "n2", true, sources...)
 			})
@@ -178,5 +193,21 @@ func TestDay0NodeIDStaysUnused(t *testing.T) {
 		second := clustertest.ReplicaRequest("n2", "thin")
 		second.DRBDNodeID = new(int32)
 		c.ExpectActionableError("POST", webReplicas, []v1.ResourceCreate{second}, "track the blocks")
+	})
+}
+
+// A power cut during a resize leaves the activity log disabled and the bitmap half written.
+func TestDay0BitmapIsWithdrawnAfterCrashDuringResize(t *testing.T) {
+	runDay0(t, func(c day0Fixture) {
+		c.create("web", "n1")
+		c.WriteData("n1", "data")
+		c.Node("n1").DRBD.InterruptResize("web", 0)
+		c.PowerOff("n1")
+		c.PowerOn("n1")
+		time.Sleep(time.Minute)
+		if r, _ := c.World().Resources.Get("web", "n1"); r.Volumes[0].Day0Bitmap {
+			t.Error("the controller still counts on the bitmap")
+		}
+		c.expectSync("web", "n2", true, "n1")
 	})
 }

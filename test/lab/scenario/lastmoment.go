@@ -30,7 +30,7 @@ func initialSourceLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for _, name := range []string{"vol", "used"} {
 		// The error of n3 is expected.
 		_, _ = first.Run(ctx, vm.BinaryClient, "resource", "create", "n3", "n1", "n2", name, "--storage-pool", pool)
-		c.awaitDisks(ctx, t, name, "Inconsistent", "Inconsistent", "")
+		c.awaitDisks(ctx, t, name, "Inconsistent Connecting", "Inconsistent Connecting", "")
 	}
 	noError(t, first.KillDaemon(ctx, vm.BinaryController))
 	noError(t, source.KillDaemon(ctx, vm.BinarySatellite))

@@ -213,7 +213,6 @@ func fingerprint(r link.Resource, source *model.Resource) string {
 		d.Volumes = slices.Clone(d.Volumes)
 		for i := range d.Volumes {
 			d.Volumes[i].Start, d.Volumes[i].Reinitialize, d.Volumes[i].KeepsData = "", false, false
-			d.Volumes[i].Day0Bitmap = false
 		}
 		r.DRBD = &d
 	}

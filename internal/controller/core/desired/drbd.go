@@ -232,7 +232,7 @@ func drbdVolume(
 	if membership.IsDiskless(r) {
 		return out
 	}
-	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.DeletionCount)
+	out.Start, out.Day0, out.Random = startMode(vd, r, v), Day0(vd), winnerGI(v.UUID, r.DeletionCount)
 	out.KeepsData, out.Initialize = v.From != nil, initializeMode(w, r, v)
 	out.Day0Bitmap = v.Day0Bitmap
 	out.ReportNeverSynced = vd.SourceLost
@@ -351,6 +351,9 @@ func startMode(vd model.VolumeDefinition, r *model.Resource, v model.Volume) str
 	}
 	return v.Start
 }
+
+// Day0 returns the generation identifier that the first replicas of a volume share.
+func Day0(vd model.VolumeDefinition) string { return vd.Props[keyCurrentGI] }
 
 // StartsWithDay0 reports whether new metadata of the volume would be UpToDate, with the generation that the first
 // replicas share.

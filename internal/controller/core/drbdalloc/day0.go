@@ -33,8 +33,32 @@ func getsDay0Bitmap(
 	if v.From != nil {
 		return !isTarget && canSeed(tx.World, vd, r, v)
 	}
-	return !isTarget || (allSourcesTrackWrites(tx.World, d, r, v.Number) && suitsSources(tx.World, vd, r, v))
+	if !isTarget {
+		return true
+	}
+	// A source that has missed the removal of r's previous disk would continue the sync of that disk.
+	if r.DiskRemovalCount > 0 && !areAllDisksCurrent(tx.Base(), d.Name) {
+		return false
+	}
+	return allSourcesTrackWrites(tx.World, d, r, v.Number) && suitsSources(tx.World, vd, r, v)
 }
+
+// areAllDisksCurrent reports whether all disks of a resource are running with their current configuration.
+func areAllDisksCurrent(w *model.World, name string) bool {
+	for r := range w.Resources.Under(name) {
+		if !replicaMayHaveDisk(r) {
+			continue
+		}
+		st, isReported := w.ResourceStatus.Get(name, r.Node)
+		isCurrent := isReported && isRunning(w, r) && st.Fingerprint == desired.Resource(w, r).Fingerprint
+		if !isCurrent || st.DRBD == nil || !st.DRBD.ConfigApplied {
+			return false
+		}
+	}
+	return true
+}
+
+func isRunning(w *model.World, r *model.Resource) bool { return w.Online(r.Node) && !r.Inactive }
 
 // fillsAlike reports whether blocks that were never written read as zeros in one pool wherever they do in the other. In
 // a pool that does not zero its chunks, that depends on their size.
@@ -123,13 +147,38 @@ func ReviewDay0Bitmaps(tx *model.Tx, d *model.Definition) {
 	isForfeited := isDay0NodeIDTaken(tx.World, d.Name) || usesResyncChecksums(tx.World, d)
 	for _, r := range tx.Resources.AppendUnder(nil, d.Name) {
 		for _, v := range r.Volumes {
-			if v.Day0Bitmap && (isForfeited || !keepsDay0Bitmap(tx.World, d, r, v)) {
+			if v.Day0Bitmap && (isForfeited || hasLostDay0Bitmap(tx, d, r, v) || !keepsDay0Bitmap(tx.World, d, r, v)) {
 				v.Day0Bitmap = false
 				current, _ := tx.Resources.Get(d.Name, r.Node)
 				putVolume(tx, current, v)
 			}
 		}
 	}
+}
+
+// hasLostDay0Bitmap reports whether something has happened to the bitmap of a disk that existed before the transaction.
+func hasLostDay0Bitmap(tx *model.Tx, d *model.Definition, r *model.Resource, v model.Volume) bool {
+	old, existed := tx.Base().Resources.Get(d.Name, r.Node)
+	if !existed || old.UUID != r.UUID || !replicaMayHaveDisk(old) {
+		return false
+	}
+	oldDefinition, _ := tx.Base().Definitions.Get(d.Name)
+	before, _ := oldDefinition.Volume(v.Number)
+	if now, _ := d.Volume(v.Number); desired.Day0(before) != desired.Day0(now) {
+		return true // its UUID is derived from that property
+	}
+	if st, ok := tx.ResourceStatus.Get(d.Name, r.Node); ok {
+		if vs, _ := st.Volume(v.Number); vs.DRBD != nil && vs.DRBD.Day0BitmapLost {
+			return true
+		}
+	}
+	// DRBD refills the slot of a peer only if it sees that peer become diskless.
+	for o := range tx.Resources.Under(d.Name) {
+		if o.Toggle == model.ToggleRemoving && !isRunning(tx.World, r) {
+			return true
+		}
+	}
+	return false
 }
 
 func keepsDay0Bitmap(w *model.World, d *model.Definition, r *model.Resource, v model.Volume) bool {
@@ -151,8 +200,8 @@ func keepsDay0Bitmap(w *model.World, d *model.Definition, r *model.Resource, v m
 	return desired.StartsWithDay0(vd, r, v)
 }
 
-func hasDay0Bitmaps(w *model.World, definition string) bool {
-	for r := range w.Resources.Under(definition) {
+func hasDay0Bitmaps(w *model.World, name string) bool {
+	for r := range w.Resources.Under(name) {
 		if slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Day0Bitmap }) {
 			return true
 		}
@@ -160,13 +209,13 @@ func hasDay0Bitmaps(w *model.World, definition string) bool {
 	return false
 }
 
-func isDay0NodeIDTaken(w *model.World, definition string) bool {
-	for r := range w.Resources.Under(definition) {
+func isDay0NodeIDTaken(w *model.World, name string) bool {
+	for r := range w.Resources.Under(name) {
 		if r.DRBD != nil && r.DRBD.NodeID == drbd.Day0NodeID {
 			return true
 		}
 	}
-	d, _ := w.Definitions.Get(definition)
+	d, _ := w.Definitions.Get(name)
 	return slices.ContainsFunc(d.DRBD.FormerPeers, func(f model.FormerPeer) bool { return f.NodeID == drbd.Day0NodeID })
 }
 

@@ -40,6 +40,8 @@ type Layer struct {
 	marks          map[markedVolume]markHistory
 	returning      quorumReturn
 	resyncEnds     resyncEnds
+	// lostDay0Bitmaps contains the volumes for which link.DRBDVolumeReport.Day0BitmapLost is set.
+	lostDay0Bitmaps map[markedVolume]bool
 	// lostMarks and resyncStamps are keyed by resource name. The latter is nil while no events are received.
 	lostMarks    map[string]link.LostMarks
 	resyncStamps map[string]string
@@ -66,7 +68,8 @@ var (
 // run as handlers in addition to those of drbd-utils.
 func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
-		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
+		lostDay0Bitmaps: map[markedVolume]bool{},
+		marks:           map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
 		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{},
 		resyncEnds: newResyncEnds(), hostLock: semaphore.NewWeighted(1)}
 }

@@ -191,7 +191,10 @@ func withExpectedStart(in layer.Input, v link.DRBDVolume) link.DRBDVolume {
 
 func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, error) {
 	m := DesiredMetadata{Layout: drbd.LayoutOf(v), Grow: v.Grow, Initialize: drbd.Start(v.Initialize),
-		IsAdding: v.Adding}
+		IsAdding: v.Adding, HasDay0Bitmap: v.Day0Bitmap}
+	if day0, err := drbd.ParseUUID(v.Day0); err == nil {
+		m.Day0BitmapUUID = drbd.Day0BitmapUUID(day0)
+	}
 	if !mayCreate {
 		return m, nil
 	}

@@ -78,6 +78,9 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	scrub := l.planHistory(in.Resource.DRBD.Scrub, &desired, &o, probed, &out)
 	res := report.output(out)
 	res.DRBD.Scrub, res.DRBD.LostMarks = scrub, l.reportLostMarks(in.Resource.Name)
+	if !in.Preview {
+		l.reportLostDay0Bitmaps(&desired, out.LostDay0Bitmaps, res.DRBDVolumes)
+	}
 	res.DRBD.DiskKept = len(in.Goals) > 0 && len(res.Steps) == 0
 	return res, nil
 }

@@ -22,6 +22,8 @@ type Metadata struct {
 	// Inconsistent reports that the disk has never completed its initial sync, or that a later resync was
 	// interrupted. It is false if the metadata does not say.
 	Inconsistent bool
+	// NoActivityLog reports that the activity log was off, as it is while a resize rewrites the bitmap.
+	NoActivityLog bool
 	// NodeID is -1 until the disk is attached for the first time.
 	NodeID     int
 	MaxPeers   int
@@ -78,6 +80,7 @@ const (
 	flagDiskConsistent   = 1 << 0
 	flagDiskUpToDate     = 1 << 4
 	flagActivityLogClean = 1 << 7
+	flagNoActivityLog    = 1 << 8
 
 	flagPeerFullSync = 1 << 3
 	flagPeerSeen     = 1 << 4
@@ -213,7 +216,7 @@ func (d *dumpParser) parseKeyValue(l string) error {
 
 func (d *dumpParser) addFlags(flags uint64) {
 	if d.peer < 0 {
-		d.md.Inconsistent = flags&flagDiskConsistent == 0
+		d.md.Inconsistent, d.md.NoActivityLog = flags&flagDiskConsistent == 0, flags&flagNoActivityLog != 0
 		return
 	}
 	if flags&(flagPeerSeen|flagPeerExists) != 0 {

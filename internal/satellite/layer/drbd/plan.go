@@ -107,6 +107,10 @@ type DesiredMetadata struct {
 	Initialize drbd.Start
 	// IsAdding is set while the volume is being added to the running resource.
 	IsAdding bool
+	// Day0BitmapUUID names the day-0 bitmap, if the disk has one. It is 0 if the volume has no such UUID.
+	Day0BitmapUUID drbd.UUID
+	// HasDay0Bitmap is set while the controller counts on that bitmap.
+	HasDay0Bitmap bool
 }
 
 // CreateGrant is the grant to create metadata.
@@ -199,6 +203,8 @@ type Outcome struct {
 	AwaitsPeer bool
 	// IsUnverified reports that a disk may have lost blocks in a crash without DRBD knowing.
 	IsUnverified bool
+	// LostDay0Bitmaps lists the volumes whose metadata has no day-0 bitmap after the steps.
+	LostDay0Bitmaps []int
 	// Restarts reports that the steps carry out the restart request.
 	Restarts bool
 	// ReconnectedPeers lists the node IDs of the peers that the steps reconnect.

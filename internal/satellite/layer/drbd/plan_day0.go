@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -30,6 +32,57 @@ func (p *planner) seedDay0Bitmap(v Volume, c CreateGrant) {
 	}
 	p.out.Steps = append(p.out.Steps, provider.Step{Func: s.write, Effect: provider.EffectCreate,
 		Why: fmt.Sprintf("record the allocated blocks of volume %d in its DRBD metadata", v.Number)})
+}
+
+// checkDay0Bitmap withdraws a day-0 bitmap that may be incomplete, before its disk is attached. Its UUID moves to the
+// history, so that a new disk that asks for it gets a full sync.
+func (p *planner) checkDay0Bitmap(v Volume, m Metadata) {
+	uuid := p.w.Meta[v.Number].Day0BitmapUUID
+	if uuid == 0 || m.Current.WithoutRoleBit() == uuid {
+		return // a disk that is receiving its first sync has no bitmap to offer yet
+	}
+	holders := slices.DeleteFunc(slices.Sorted(maps.Keys(m.Bitmap)), func(id int) bool {
+		return m.Bitmap[id].WithoutRoleBit() != uuid
+	})
+	isOffered := slices.Contains(holders, drbd.Day0NodeID)
+	if isOffered && !p.mayHaveIncompleteDay0Bitmap(v.Number, m) {
+		return
+	}
+	p.out.LostDay0Bitmaps = append(p.out.LostDay0Bitmaps, v.Number)
+	if !isOffered {
+		return
+	}
+	// Node ID 0 comes last, so that an interrupted attempt is repeated.
+	for i, id := range slices.Backward(holders) {
+		isFirst := i == len(holders)-1
+		p.addCommand(provider.EffectModify,
+			fmt.Sprintf("withdraw the unreliable day-0 bitmap of volume %d from node ID %d", v.Number, id),
+			p.setGICommand(v, drbd.WithdrawDay0GI(id, uuid, m.History, isFirst))...)
+	}
+}
+
+// mayHaveIncompleteDay0Bitmap lists the ways in which DRBD 9.3.3 loses track of written blocks.
+func (p *planner) mayHaveIncompleteDay0Bitmap(volume int, m Metadata) bool {
+	// If a peer has lost its disk meanwhile, DRBD keeps its slot, and later takes that for a day-0 bitmap without
+	// filling it (drbd_nl.c, drbd_adm_attach and clear_peer_slot).
+	hasStaleSlot := slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
+		return n.Diskless && slices.Contains(m.Slots, n.NodeID)
+	})
+	return hasStaleSlot || m.NoActivityLog || p.hasCrashedAfterResync(volume)
+}
+
+// reportLostDay0Bitmaps repeats what a plan has found, until the controller no longer counts on those bitmaps.
+func (l *Layer) reportLostDay0Bitmaps(w *DesiredState, lost []int, reports map[int]*link.DRBDVolumeReport) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for number, report := range reports {
+		key := markedVolume{resource: w.Resource.Name, peerVolume: peerVolume{volume: number}}
+		isLost := l.lostDay0Bitmaps[key] || slices.Contains(lost, number)
+		report.Day0BitmapLost = isLost && w.Meta[number].HasDay0Bitmap
+		if delete(l.lostDay0Bitmaps, key); report.Day0BitmapLost {
+			l.lostDay0Bitmaps[key] = true
+		}
+	}
 }
 
 // day0Seed describes the metadata to write.

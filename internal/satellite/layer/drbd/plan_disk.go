@@ -2,6 +2,7 @@ package drbd
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -139,6 +140,7 @@ func (p *planner) prepareMetadata(v Volume) error {
 		return p.setInitialGIs(v, *create, l.Meta)
 	}
 	p.restartInterruptedResync(v, l.Meta)
+	p.checkDay0Bitmap(v, l.Meta)
 	return nil
 }
 
@@ -337,13 +339,15 @@ func (p *planner) setInitialGIs(v Volume, c CreateGrant, current Metadata) error
 		gis = []drbd.SetGI{drbd.Day0GI(c.Start, c.Day0)}
 	}
 	for _, g := range gis {
-		argv := p.metaCommand(v, "set-gi")
-		argv = append(argv[:2:2], append([]string{"--node-id", strconv.Itoa(g.NodeID)}, argv[2:]...)...)
 		p.addCommand(provider.EffectCreate,
 			fmt.Sprintf("set the initial generation identifiers of volume %d for node ID %d", v.Number, g.NodeID),
-			append(argv, g.Arg)...)
+			p.setGICommand(v, g)...)
 	}
 	return nil
+}
+
+func (p *planner) setGICommand(v Volume, g drbd.SetGI) []string {
+	return append(slices.Insert(p.metaCommand(v, "set-gi"), 2, "--node-id", strconv.Itoa(g.NodeID)), g.Arg)
 }
 
 // metaCommand returns the start of a drbdmeta command line. It passes --force because drbdmeta would

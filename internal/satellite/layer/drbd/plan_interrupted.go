@@ -30,16 +30,19 @@ func (p *planner) restartInterruptedResync(v Volume, m Metadata) {
 // flushResyncs covers the end of a resync on a disk with external metadata. DRBD then flushes only the metadata, so
 // after a power cut the disk can be UpToDate without its last blocks. A record exists from before a resync can begin
 // until the data has been flushed. A disk that has crashed with that record must be compared with its peers.
+// The record also covers the last changes of a day-0 bitmap; see checkDay0Bitmap.
 func (p *planner) flushResyncs() error {
 	for _, v := range p.w.Resource.volumes() {
-		if v.MetaPath == "" || p.w.Preview {
+		isExternal := v.MetaPath != ""
+		if p.w.Preview || (!isExternal && !p.w.Meta[v.Number].HasDay0Bitmap && !p.o.ResyncRecords[v.Number]) {
 			continue
 		}
-		isRecorded, m := p.o.ResyncRecords[v.Number], p.o.Lower[v.Number].Meta
-		if isRecorded && !p.isAttached(v.Number) && m.Unclean && !m.Inconsistent {
+		if isExternal && !p.isAttached(v.Number) && p.hasCrashedAfterResync(v.Number) {
 			p.out.IsUnverified = true
 		}
-		switch mayBeTarget := p.mayBeSyncTarget(v.Number); {
+		d, _ := p.device(v.Number)
+		mayBeTarget := d.Disk == drbd.DiskInconsistent || (isExternal && p.mayBeSyncTarget(v.Number))
+		switch isRecorded := p.o.ResyncRecords[v.Number]; {
 		case mayBeTarget && !isRecorded:
 			p.out.Steps = append(p.out.Steps, provider.Step{
 				Write:  &hostio.File{Path: p.w.resyncRecordPath(v.Number), Mode: 0o600},
@@ -53,6 +56,12 @@ func (p *planner) flushResyncs() error {
 		}
 	}
 	return nil
+}
+
+// hasCrashedAfterResync is valid for a disk that is not attached.
+func (p *planner) hasCrashedAfterResync(volume int) bool {
+	m := p.o.Lower[volume].Meta
+	return p.o.ResyncRecords[volume] && m.Unclean && !m.Inconsistent
 }
 
 func (p *planner) mayBeSyncTarget(volume int) bool {
@@ -83,9 +92,6 @@ func readResyncRecords(ctx context.Context, h hostio.Host, d *link.DRBD, w *Desi
 	}
 	out := map[int]bool{}
 	for _, v := range d.Volumes {
-		if !v.ExternalMeta {
-			continue
-		}
 		record, err := readFile(ctx, h, w.resyncRecordPath(v.Number))
 		if err != nil {
 			return nil, err
