@@ -105,7 +105,8 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 		return decision
 	}
 	if decision.Value != drbd.QuorumOff {
-		if !isOn && isRunningAlone(w, in.Resource) {
+		isFirstPeerMissing := in.Current == drbd.QuorumOff && awaitsFirstPeer(w, in.Resource)
+		if (!isOn && isRunningAlone(w, in.Resource)) || isFirstPeerMissing {
 			return drbd.QuorumDecision{Value: drbd.QuorumOff, Changed: in.Current != drbd.QuorumOff,
 				Reason: "Quorum of resource '" + in.Resource + "' stays off until a second disk has connected."}
 		}
@@ -135,6 +136,28 @@ func isRunningAlone(w *model.World, definition string) bool {
 	return !slices.ContainsFunc(Replicas(w, definition), func(r *model.Resource) bool {
 		return HasActiveDisk(r) && IsConnected(w, definition, lone[0].Node, r.Node)
 	})
+}
+
+// awaitsFirstPeer reports whether a resource has its data on a single disk, to which no new disk has connected yet. A
+// firewall or a failing TLS handshake can prevent that for good, and the empty disks would then outvote it.
+func awaitsFirstPeer(w *model.World, definition string) bool {
+	d, _ := w.Definitions.Get(definition)
+	if !slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Initialized }) {
+		return false
+	}
+	disks := slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool { return !NeedsMetadata(r) })
+	withData := 0
+	for _, r := range disks {
+		isConnected := func(o *model.Resource) bool { return IsConnected(w, definition, r.Node, o.Node) }
+		startedEmpty := len(r.Volumes) > 0 && r.Volumes[0].Start == string(drbd.StartFull)
+		if startedEmpty && !WasUpToDate(w, r) && !r.Inactive {
+			continue
+		}
+		if withData++; r.Inactive || slices.ContainsFunc(disks, isConnected) {
+			return false
+		}
+	}
+	return withData <= 1
 }
 
 // isMinorityLeft reports whether a disk is inactive, another one is offline, and none is known to have quorum. The
