@@ -68,4 +68,3 @@ func hasData(tx *model.Tx, definition string, number int) bool {
 	}
 	return false
 }
-
