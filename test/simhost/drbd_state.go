@@ -59,6 +59,7 @@ type DRBD struct {
 	// blockStateChanges makes cluster-wide state changes fail while an attach is stalled.
 	blockStateChanges bool
 	tlshd             TLSDaemon
+	tlshdDir          string
 	// log is the kernel log, and logLineCount is the number of lines ever written to it.
 	log          []byte
 	logLineCount int

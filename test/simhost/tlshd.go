@@ -2,14 +2,16 @@ package simhost
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"path"
 	"slices"
 )
 
-// tlshdDir is the state directory of the simulated satellites.
-const tlshdDir = "/var/lib/"
+// defaultTLSDirectory is the state directory of most simulated satellites.
+const defaultTLSDirectory = "/var/lib"
 
 // TLSDaemon is the state of a host's tlshd.
 type TLSDaemon int
@@ -27,6 +29,13 @@ const (
 // SetTLSDaemon changes the state of tlshd. That does not affect established connections.
 func (d *DRBD) SetTLSDaemon(state TLSDaemon) { d.m.withLock(func() { d.tlshd = state }) }
 
+// SetTLSDirectory tells Holdfast's daemon the state directory of the satellite.
+func (d *DRBD) SetTLSDirectory(dir string) { d.m.withLock(func() { d.tlshdDir = dir }) }
+
+func (d *DRBD) tlsFile(name string) string {
+	return path.Join(cmp.Or(d.tlshdDir, defaultTLSDirectory), name)
+}
+
 // ProbeTLSDaemon reports whether any tlshd is running, and whether it is Holdfast's.
 func (d *DRBD) ProbeTLSDaemon() (isRunning, isSupervised bool) {
 	d.m.withLock(func() { isRunning, isSupervised = d.hasTLSDaemon(), d.tlshd == TLSDaemonSupervised })
@@ -34,7 +43,7 @@ func (d *DRBD) ProbeTLSDaemon() (isRunning, isSupervised bool) {
 }
 
 func (d *DRBD) hasTLSDaemon() bool {
-	isConfigured := d.m.files.at(tlshdDir+"tlshd.conf") != nil
+	isConfigured := d.m.files.at(d.tlsFile("tlshd.conf")) != nil
 	return d.tlshd == TLSDaemonExternal || (d.tlshd == TLSDaemonSupervised && isConfigured)
 }
 
@@ -75,8 +84,8 @@ func (d *DRBD) trusts(peer *DRBD, name string) bool {
 	if d.tlshd == TLSDaemonExternal || peer.tlshd == TLSDaemonExternal {
 		return d.tlshd == peer.tlshd
 	}
-	trusted, _ := d.m.readFile(tlshdDir + "tlshd-trust.pem")
-	presented, _ := peer.m.readFile(tlshdDir + "tlshd-certificate.pem")
+	trusted, _ := d.m.readFile(d.tlsFile("tlshd-trust.pem"))
+	presented, _ := peer.m.readFile(peer.tlsFile("tlshd-certificate.pem"))
 	block, _ := pem.Decode(presented)
 	if block == nil || !bytes.Contains(trusted, presented) {
 		return false

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -79,6 +80,7 @@ func (n *node) powerOn() error {
 	n.machine.Restart()
 	// The satellite keeps some state in real files, and some on its host.
 	n.machine.MakeDir(n.stateDir)
+	n.drbd.SetTLSDirectory(n.stateDir)
 	process := n.machine.Process()
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, done := make(chan struct{}), make(chan error, 1)
@@ -91,6 +93,7 @@ func (n *node) powerOn() error {
 			StateDir:    n.stateDir,
 			ClaimTime:   time.Hour,
 			ExtFileDirs: externalFileDirs(),
+			ProbeTLS:    n.probeTLS,
 			Workers:     2,
 			Log:         n.log,
 			Level:       new(slog.LevelVar),
@@ -111,6 +114,14 @@ func (n *node) powerOn() error {
 		cancel()
 		return errors.Join(fmt.Errorf("the satellite of %s did not start", n.name), err)
 	}
+}
+
+func (n *node) probeTLS() (d tlshd.Daemons, err error) {
+	var isRunning bool
+	if isRunning, d.IsOursRunning = n.drbd.ProbeTLSDaemon(); isRunning {
+		d.Listening = 1
+	}
+	return d, nil
 }
 
 // powerOff cuts the host's power.
