@@ -3,6 +3,7 @@ package redundancy
 import (
 	"cmp"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
@@ -72,7 +73,8 @@ func advanceMove(tx *model.Tx, d *model.Definition) string {
 		if _, isRunning := replica.ResyncProgress(tx.World, d.Name, target.Node); isRunning {
 			return ""
 		}
-		return cmp.Or(replicaProblem(tx.World, target), "waiting for the resync to start")
+		return cmp.Or(replicaProblem(tx.World, target), missingConnections(tx.World, target),
+			"waiting for the resync to start")
 	}
 	if m.ByPolicy {
 		setPlan(tx, d.Name, nil) // the source may stay in use for long, which must not delay other moves
@@ -192,12 +194,18 @@ func abandon(tx *model.Tx, d *model.Definition) {
 	}
 	switch {
 	case !replica.WillBeDiskful(tx.World, target) || replica.IsUpToDate(tx.World, target): // nothing to undo
-	case replica.OtherUpToDate(tx.World, d.Name, target.Node) == nil: // possibly the last copy
+	case mayBeLastCopy(tx.World, target): // it is kept
 	case d.Moves.TargetIsNew && !isUsed(tx.World, target):
 		replica.Delete(tx, target)
 	default:
 		_, _ = replica.StartRemoveDisk(tx, target, model.DRBDDiskless) // it fails only for the last disk
 	}
+}
+
+// mayBeLastCopy reports whether a new disk may have data that no other has. One that is only requested has none.
+func mayBeLastCopy(w *model.World, target *model.Resource) bool {
+	isOnlyRequested := target.Toggle == model.ToggleAddRequested && !target.MayHaveFormerDisk
+	return !isOnlyRequested && replica.OtherUpToDate(w, target.Definition, target.Node) == nil
 }
 
 func setPhase(tx *model.Tx, d *model.Definition, phase model.MovePhase) {
@@ -220,4 +228,18 @@ func replicaProblem(w *model.World, r *model.Resource) string {
 		return "node '" + r.Node + "' reports: " + st.Problem.Message
 	}
 	return offline(w, r.Node)
+}
+
+// missingConnections names the peers to which a replica is not connected, or returns "".
+func missingConnections(w *model.World, r *model.Resource) string {
+	var peers []string
+	for _, peer := range replica.Replicas(w, r.Definition) {
+		if w.Online(peer.Node) && replica.IsDisconnected(w, r.Definition, r.Node, peer.Node) {
+			peers = append(peers, peer.Node)
+		}
+	}
+	if len(peers) == 0 {
+		return ""
+	}
+	return "node '" + r.Node + "' is not connected to " + describe.NodeNames(peers)
 }
