@@ -52,26 +52,71 @@ func checkNewGaps(tx *model.Tx, d *model.Definition, before, after *link.DRBD) e
 	return nil
 }
 
-// CheckNewReplicas rejects a change that adds a replica, or plans to move one, to a node that cannot apply its
+// CheckNewReplicas rejects a change that adds, activates or plans to move a replica on a node that cannot apply its
 // settings.
 func CheckNewReplicas(tx *model.Tx) error {
 	for _, d := range touchedDefinitions(tx) {
 		for _, r := range newReplicas(tx, d) {
-			for _, g := range gapsOf(tx.World, d, r) {
-				if g.preventsConnection || !isTolerated(tx.Base(), d, g) {
-					return g.refusal(d)
-				}
-			}
-			if err := checkHandshakeDaemon(tx.World, d, r.Node); err != nil {
+			isFatal := func(g gap) bool { return g.preventsConnection || !isTolerated(tx.Base(), d, g) }
+			if err := checkNewReplica(tx.World, d, r, isFatal); err != nil {
 				return err
 			}
-			if problem := whyPeersLackTLS(tx.World, d, r.Node); problem != "" {
-				return apierror.New(v1.FailInvalidProp, "Resource '%s' cannot get a replica on node '%s'.",
-					d.Name, r.Node).Because("%s", problem).
-					Fix("Remove that cause and run 'node reconnect', or set '%s' to no.", keyTLS).
-					Ref("RscDfn", d.Name).Ref("Node", r.Node)
+		}
+		if err := checkActivations(tx, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkActivations rejects activating a replica that could not connect. Its connections are new, so they need TLS.
+func checkActivations(tx *model.Tx, d *model.Definition) error {
+	active := slices.DeleteFunc(tx.Resources.AppendUnder(nil, d.Name), func(r *model.Resource) bool {
+		return !usesDRBD(r) || r.Inactive
+	})
+	for _, r := range active {
+		if old, existed := tx.Base().Resources.Get(d.Name, r.Node); existed && old.Inactive && len(active) > 1 {
+			if err := checkNewReplica(tx.World, d, r, concernsTLS); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+func concernsTLS(g gap) bool { return g.key == keyTLS }
+
+// CheckRecreation rejects deleting and creating the replicas of a resource if they could not connect afterwards. Their
+// connections may work only because they are older than the demand for TLS, or than the failure of a tlshd.
+func CheckRecreation(w *model.World, d *model.Definition) error {
+	// A tiebreaker is placed anew, on a node that is ready.
+	recreated := slices.DeleteFunc(w.Resources.AppendUnder(nil, d.Name), func(r *model.Resource) bool {
+		return !usesDRBD(r) || r.Diskless == model.Tiebreaker || !w.Online(r.Node)
+	})
+	if len(recreated) < 2 {
+		return nil
+	}
+	for _, r := range recreated {
+		if err := checkNewReplica(w, d, r, concernsTLS); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkNewReplica(w *model.World, d *model.Definition, r *model.Resource, isFatal func(gap) bool) error {
+	for _, g := range gapsOf(w, d, r) {
+		if isFatal(g) {
+			return g.refusal(d)
+		}
+	}
+	if err := checkHandshakeDaemon(w, d, r.Node); err != nil {
+		return err
+	}
+	if problem := whyPeersLackTLS(w, d, r.Node); problem != "" {
+		return apierror.New(v1.FailInvalidProp, "Resource '%s' cannot get a replica on node '%s'.", d.Name, r.Node).
+			Because("%s", problem).Fix("Remove that cause and run 'node reconnect', or set '%s' to no.", keyTLS).
+			Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return nil
 }

@@ -89,7 +89,14 @@ func whyNoTLS(w *model.World, node string) string {
 // checkHandshakeDaemon rejects a new replica that could not connect because its node's tlshd does not work.
 func checkHandshakeDaemon(w *model.World, d *model.Definition, node string) error {
 	report := w.TLSReport(node)
-	if report == nil || report.Problem == "" || !requiresTLS(w, d, "", "") {
+	if report == nil || report.Problem == "" {
+		return nil
+	}
+	isRequired := requiresTLS(w, d, "", "")
+	for peer := range w.Resources.Under(d.Name) {
+		isRequired = isRequired || (peer.Node != node && requiresTLS(w, d, node, peer.Node))
+	}
+	if !isRequired {
 		return nil
 	}
 	return gap{node: node, key: keyTLS, reason: report.Problem, fix: report.Correction}.refusal(d)

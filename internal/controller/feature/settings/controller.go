@@ -77,5 +77,5 @@ func changeProps(
 	if len(msgs) == 0 {
 		msgs = append(msgs, apicall.Info(v1.Modified, "Controller properties are unchanged."))
 	}
-	return msgs, nil
+	return append(msgs, netoptions.TLSOverrideWarnings(tx.World, override, "", "")...), nil
 }

@@ -53,6 +53,10 @@ type LinkFacts struct {
 	// Isolation explains why Holdfast isolates the node from the peer. It is empty if the node is not
 	// isolated.
 	Isolation string
+	// UsesTLS is set if the connection is encrypted. HandshakeProblem says why the node's TLS handshakes with the peer
+	// fail, if that is known.
+	UsesTLS          bool
+	HandshakeProblem string
 	// Attempts is the number of times Holdfast has tried and failed to reconnect the two nodes. Situation is
 	// a hash of the state of both nodes during those attempts.
 	Attempts  int

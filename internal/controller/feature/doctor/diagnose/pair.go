@@ -197,6 +197,9 @@ func (d *doctor) checkPair(p *pair) {
 	if !standAlone && (p.isConnected() || !bothRunning) {
 		return
 	}
+	if d.checkHandshake(p) {
+		return
+	}
 	f := v1.DoctorFinding{Nodes: p.names(), Since: p.standAloneSince(), OutOfSyncKiB: p.outOfSyncKiB()}
 	summary := fmt.Sprintf("%s and %s are not connected (%s).", p.a.Node, p.b.Node, p.describeStates())
 	if standAlone {

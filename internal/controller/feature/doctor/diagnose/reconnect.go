@@ -40,8 +40,12 @@ func (p *pair) isReconnectIneffective() bool {
 
 // manualRepairAdvice returns what the user can do if reconnecting the two nodes does not help.
 func (p *pair) manualRepairAdvice() string {
-	const intro = "Holdfast has stopped reconnecting them, because DRBD dropped the connection on each of " +
+	intro := "Holdfast has stopped reconnecting them, because DRBD dropped the connection on each of " +
 		"several attempts."
+	if p.usesTLS() { // a node that cannot read its kernel log does not report failed handshakes
+		intro += " First look for a failed TLS handshake in " + tlshdLogAdvice +
+			". The following applies only if there is none."
+	}
 	if n := p.disklessNode(); n != nil {
 		if n.inUse() {
 			return intro + fmt.Sprintf(" Stop the application that uses the resource on %s. "+

@@ -205,6 +205,7 @@ func modify(tx *model.Tx, r *route.Request, in *v1.ResourceGroupModify) ([]v1.Ap
 		}
 	}
 	out := append([]v1.ApiCallRc{apicall.Modified(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, msgs...)
+	out = append(out, netoptions.TLSOverrideWarnings(tx.World, in.OverrideProps, g.Name, "")...)
 	if in.SelectFilter != nil {
 		out = append(out, placement.UnknownPoolWarnings(tx.World, in.SelectFilter)...)
 		out = append(out, warnUnreplicated(&next)...)

@@ -1,8 +1,12 @@
 package rollback
 
 import (
+	"strings"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -27,4 +31,18 @@ func checkLayers(w *model.World, d *model.Definition, s *model.SnapshotDefinitio
 		"the disk on node '"+n.Node+"' is encrypted, but the snapshot on that node is not",
 		"If another node has the snapshot, run 'snapshot delete -n "+n.Node+" "+d.Name+" "+s.Name+
 			"', so that the disk is synchronized from there. Otherwise, restore the snapshot into a new resource.")
+}
+
+// checkConnections rejects a rollback whose new replicas could not connect.
+func checkConnections(w *model.World, d *model.Definition, s *model.SnapshotDefinition) error {
+	err := netoptions.CheckRecreation(w, d)
+	refusal, ok := apierror.As(err)
+	if !ok {
+		return err
+	}
+	return rollbackError(d, s, v1.FailInvalidProp,
+		"its replicas are created again, and could not connect. "+strings.TrimSuffix(refusal.Message, ".")+": "+
+			refusal.Cause,
+		strings.TrimSpace(refusal.Correction+" To roll back without encryption, run 'resource-definition set-property "+
+			d.Name+" DrbdOptions/Net/tls no' first."))
 }

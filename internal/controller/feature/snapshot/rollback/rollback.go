@@ -76,7 +76,7 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 	}) {
 		return noDiskError(d, s, parts)
 	}
-	return nil
+	return checkConnections(w, d, s)
 }
 
 // noDiskError returns the error for a snapshot from which no replica would be created, so that all replicas
