@@ -213,3 +213,14 @@ func NodesWithoutTLS(w *model.World, d *model.Definition, stack []v1.LayerType) 
 	}
 	return out
 }
+
+// HandshakeProblem says why a node's TLS handshakes with a peer fail, or would fail, or returns "".
+func HandshakeProblem(w *model.World, node string, report *link.DRBDReport, l link.DRBDLink) string {
+	switch daemon := w.TLSReport(node); {
+	case l.TLS && daemon != nil && daemon.Problem != "":
+		return "on " + node + ", " + daemon.Problem
+	case slices.Contains(report.FailedHandshakes, l.Peer):
+		return "one of the nodes does not accept the other's certificate, or its tlshd does not work"
+	}
+	return ""
+}

@@ -1,8 +1,7 @@
 package doctor
 
 import (
-	"slices"
-
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor/diagnose"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -14,17 +13,9 @@ func addHandshakes(w *model.World, r *model.Resource, n diagnose.NodeFacts) {
 		return
 	}
 	for _, reported := range st.DRBD.Links {
-		l, ok := n.Links[reported.Peer]
-		if !ok {
-			continue
+		if l, ok := n.Links[reported.Peer]; ok {
+			l.UsesTLS, l.HandshakeProblem = reported.TLS, netoptions.HandshakeProblem(w, r.Node, st.DRBD, reported)
+			n.Links[reported.Peer] = l
 		}
-		l.UsesTLS = reported.TLS
-		switch daemon := w.TLSReport(r.Node); {
-		case l.UsesTLS && daemon != nil && daemon.Problem != "":
-			l.HandshakeProblem = "on " + r.Node + ", " + daemon.Problem
-		case slices.Contains(st.DRBD.FailedHandshakes, reported.Peer):
-			l.HandshakeProblem = "one of them does not accept the other's certificate, or its tlshd does not work"
-		}
-		n.Links[reported.Peer] = l
 	}
 }

@@ -61,6 +61,10 @@ func TestDoctorNamesTheHandshake(t *testing.T) {
 			if !strings.Contains(text, "TLS handshake fails") || strings.Contains(text, "create it again") {
 				t.Errorf("the findings are %s", text)
 			}
+			text = fmt.Sprint(cluster.Get[[]v1.Explanation](f, "/v1/explain/resources/data"))
+			if !strings.Contains(text, "TLS handshake fails") {
+				t.Errorf("the explanation is %s", text)
+			}
 			f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonSupervised)
 			settle()
 			f.expect("n1=n2 n1=n3 n2=n3")

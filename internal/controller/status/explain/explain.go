@@ -77,8 +77,8 @@ func Replica(w *model.World, d *model.Definition, r *model.Resource) v1.Explanat
 		}
 	}
 	for _, explainer := range []func(*model.World, *model.Definition, *model.Resource) (string, string, string){
-		explainReplicaDeletion, explainWorkflows, explainSkipDisk, explainIsolation, explainAutoDiskful,
-		explainEviction, explainWarnings,
+		explainReplicaDeletion, explainWorkflows, explainSkipDisk, explainIsolation, explainHandshakes,
+		explainAutoDiskful, explainEviction, explainWarnings,
 	} {
 		if missing, reason, fix := explainer(w, d, r); missing != "" {
 			e.Missing = join(e.Missing, missing)

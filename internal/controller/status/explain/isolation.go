@@ -2,7 +2,9 @@ package explain
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -14,4 +16,20 @@ func explainIsolation(w *model.World, _ *model.Definition, r *model.Resource) (m
 		reason, fix = join(reason, isolation.Cause), join(fix, isolation.Fix)
 	}
 	return missing, reason, fix
+}
+
+// explainHandshakes explains the connections of a replica that are down because of TLS.
+func explainHandshakes(w *model.World, d *model.Definition, r *model.Resource) (missing, reason, fix string) {
+	st, ok := w.ResourceStatus.Get(d.Name, r.Node)
+	if !ok || st.DRBD == nil || !w.Online(r.Node) {
+		return "", "", ""
+	}
+	for _, l := range st.DRBD.Links {
+		problem := netoptions.HandshakeProblem(w, r.Node, st.DRBD, l)
+		if problem != "" && l.State != drbd.Connected && w.Online(l.Peer) {
+			missing = join(missing, "the connection to node '"+l.Peer+"'")
+			reason = join(reason, "the TLS handshake fails: "+problem)
+		}
+	}
+	return missing, reason, "See the log of tlshd on both nodes, for example with 'journalctl -t tlshd'."
 }
