@@ -69,7 +69,7 @@ func drbdAutoTable() []Property {
 				"even if the backing disks are larger",
 		},
 		{Key: "DrbdOptions/ForceInitialSync", Constraint: trueFalse(), Default: "false", in: ctrl | rscDefOrGroup,
-			Help: "Whether new resources perform a full initial sync even on thin storage"},
+			Help: "Whether new resources, and replicas that are added later, get a full sync even on thin storage"},
 		{Key: "Holdfast/Doctor/AutoHeal", Constraint: trueFalse(), Default: "true", in: ctrl | rscDefOrGroup,
 			Help: "Whether nodes that DRBD has disconnected are reconnected automatically if no data can be lost"},
 		{Key: "AllowMixingStoragePoolDriver", Constraint: trueFalse(), Default: "false", in: ctrl | rscDefOrGroup,
