@@ -89,7 +89,7 @@ func concernsTLS(g gap) bool { return g.key == keyTLS }
 // CheckRecreation rejects deleting and creating the replicas of a resource if they could not connect afterwards. Their
 // connections may work only because they are older than the demand for TLS, or than the failure of a tlshd.
 func CheckRecreation(w *model.World, d *model.Definition) error {
-	// A tiebreaker is placed anew, on a node that is ready.
+	// A tiebreaker is placed again, on a node that is ready.
 	recreated := slices.DeleteFunc(w.Resources.AppendUnder(nil, d.Name), func(r *model.Resource) bool {
 		return !usesDRBD(r) || r.Diskless == model.Tiebreaker || !w.Online(r.Node)
 	})
