@@ -139,7 +139,7 @@ func suitsSources(w *model.World, vd model.VolumeDefinition, r *model.Resource, 
 }
 
 // ReviewDay0Bitmaps gives up the day-0 bitmaps that may no longer be complete, and the day-0 syncs that have not begun
-// and would meet a disk without one. Neither is ever taken back.
+// and would meet a disk without one. Neither is ever withdrawn.
 func ReviewDay0Bitmaps(tx *model.Tx, d *model.Definition) {
 	if !hasDay0Bitmaps(tx.World, d.Name) {
 		return
