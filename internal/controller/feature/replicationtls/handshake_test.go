@@ -53,7 +53,7 @@ func TestAdministratorsDisconnectIsKept(t *testing.T) {
 	run(t, 3, "three", func(t *testing.T, f *fixture) {
 		f.setTLS("yes")
 		f.StopController()
-		disconnect := hostio.Command("drbdsetup", "disconnect", "data", "1")
+		disconnect := hostio.Command("drbdsetup", "disconnect", "data", "2")
 		if _, err := hostio.RunChecked(t.Context(), f.Node("n1").Machine, disconnect); err != nil {
 			t.Fatal(err)
 		}
