@@ -89,7 +89,14 @@ func whyNoTLS(w *model.World, node string) string {
 // checkHandshakeDaemon rejects a new replica that could not connect because its node's tlshd does not work.
 func checkHandshakeDaemon(w *model.World, d *model.Definition, node string) error {
 	report := w.TLSReport(node)
-	if report == nil || report.Problem == "" || !requiresTLS(w, d, "", "") {
+	if report == nil || report.Problem == "" {
+		return nil
+	}
+	isRequired := requiresTLS(w, d, "", "")
+	for peer := range w.Resources.Under(d.Name) {
+		isRequired = isRequired || (peer.Node != node && requiresTLS(w, d, node, peer.Node))
+	}
+	if !isRequired {
 		return nil
 	}
 	return gap{node: node, key: keyTLS, reason: report.Problem, fix: report.Correction}.refusal(d)
@@ -205,4 +212,15 @@ func NodesWithoutTLS(w *model.World, d *model.Definition, stack []v1.LayerType) 
 		}
 	}
 	return out
+}
+
+// HandshakeProblem says why a node's TLS handshakes with a peer fail, or would fail, or returns "".
+func HandshakeProblem(w *model.World, node string, report *link.DRBDReport, l link.DRBDLink) string {
+	switch daemon := w.TLSReport(node); {
+	case l.TLS && daemon != nil && daemon.Problem != "":
+		return "on " + node + ", " + daemon.Problem
+	case slices.Contains(report.FailedHandshakes, l.Peer):
+		return "one of the nodes does not accept the other's certificate, or its tlshd does not work"
+	}
+	return ""
 }
