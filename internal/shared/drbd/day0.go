@@ -13,6 +13,10 @@ import (
 // a real peer must never come first, because a resync clears it.
 const Day0NodeID = 0
 
+// HasReliableDay0Bitmap reports whether a module keeps its day-0 bitmaps complete. Several releases before 9.2.14 did
+// not, and the handshake has changed until the releases that fix the divergence of replicas.
+func (v Version) HasReliableDay0Bitmap() bool { return v.Known() && !hasDivergenceBug(v) }
+
 // day0BitmapMask leaves the role bit unchanged.
 const day0BitmapMask UUID = 0x3333333333333332
 

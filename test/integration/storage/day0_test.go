@@ -161,6 +161,26 @@ func TestFullSyncWithoutProof(t *testing.T) {
 			c.PowerOn("n1")
 			time.Sleep(time.Minute)
 		},
+		"detached during a removal": func(c day0Fixture) {
+			c.create("web", "n1", "n2", "n3")
+			c.Node("n1").DRBD.FailDisk("web", 0)
+			c.WriteData("n1", "data")
+			time.Sleep(time.Minute)
+			c.Must("PUT", webReplicas+"/n2/toggle-disk/diskless", nil)
+			time.Sleep(time.Minute)
+			if r, _ := c.World().Resources.Get("web", "n1"); r.Volumes[0].Day0Bitmap {
+				c.t.Error("the controller still counts on the bitmap of the detached disk")
+			}
+			c.Must("PUT", webReplicas+"/n1", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
+			time.Sleep(time.Minute)
+		},
+		"old module": func(c day0Fixture) {
+			c.create("web", "n1")
+			c.PowerOff("n1")
+			c.Node("n1").DRBD.Kernel = "9.2.13"
+			c.PowerOn("n1")
+			time.Sleep(time.Minute)
+		},
 		"no spare slot": func(c day0Fixture) {
 			c.setProp("PeerSlotsNewResource", "1")
 			c.create("web", "n1")

@@ -22,8 +22,8 @@ const (
 func getsDay0Bitmap(
 	tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 ) bool {
-	node, isKnown := tx.NodeStatus.Get(r.Node)
-	if !isKnown || node.Host == nil || !node.Host.CanTrackWrites || v.HotAdd != "" || isInitialSyncForced(tx.World, d) {
+	canTrack, _ := canTrackWrites(tx.World, r.Node)
+	if !canTrack || v.HotAdd != "" || isInitialSyncForced(tx.World, d) {
 		return false
 	}
 	if !desired.IsZeroFilled(tx.World, r.Node, v.Pool, r.Stack) || mayHaveUsedDisk(tx.Base(), r) {
@@ -58,7 +58,25 @@ func areAllDisksCurrent(w *model.World, name string) bool {
 	return true
 }
 
-func isRunning(w *model.World, r *model.Resource) bool { return w.Online(r.Node) && !r.Inactive }
+// isRunning reports whether the disks of r are attached, so that DRBD can update their metadata.
+func isRunning(w *model.World, r *model.Resource) bool {
+	st, isReported := w.ResourceStatus.Get(r.Definition, r.Node)
+	attached := []string{drbd.DiskUpToDate, drbd.DiskConsistent, drbd.DiskOutdated, drbd.DiskInconsistent}
+	return isReported && w.Online(r.Node) && !r.Inactive && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+		vs, _ := st.Volume(v.Number)
+		return !slices.Contains(attached, vs.DiskState)
+	})
+}
+
+// canTrackWrites reports whether the satellite and the DRBD module of a node keep day-0 bitmaps complete.
+func canTrackWrites(w *model.World, node string) (canTrack, isKnown bool) {
+	st, ok := w.NodeStatus.Get(node)
+	if !ok || st.Host == nil {
+		return false, false
+	}
+	kernel := drbd.ToolsOf(st.Host.Versions).Kernel
+	return st.Host.CanTrackWrites && kernel.HasReliableDay0Bitmap(), kernel.Known()
+}
 
 // fillsAlike reports whether blocks that were never written read as zeros in one pool wherever they do in the other. In
 // a pool that does not zero its chunks, that depends on their size.
@@ -139,7 +157,7 @@ func suitsSources(w *model.World, vd model.VolumeDefinition, r *model.Resource, 
 }
 
 // ReviewDay0Bitmaps gives up the day-0 bitmaps that may no longer be complete, and the day-0 syncs that have not begun
-// and would meet a disk without one. Neither is ever withdrawn.
+// and would meet a disk without one. Both decisions are final.
 func ReviewDay0Bitmaps(tx *model.Tx, d *model.Definition) {
 	if !hasDay0Bitmaps(tx.World, d.Name) {
 		return
@@ -185,6 +203,9 @@ func keepsDay0Bitmap(w *model.World, d *model.Definition, r *model.Resource, v m
 	vd, isDefined := d.Volume(v.Number)
 	// If its removal is canceled, the disk gets new metadata on top of whatever is left.
 	if !isDefined || r.Deleting != nil || r.Toggle == model.ToggleRemoving || v.HotAdd != "" {
+		return false
+	}
+	if canTrack, isKnown := canTrackWrites(w, r.Node); isKnown && !canTrack {
 		return false
 	}
 	scope := w.ExtendScopeToVolume(w.AddVolumeDefinition(w.ReplicaScope(d, r), &vd), &v)
