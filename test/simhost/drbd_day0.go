@@ -36,14 +36,15 @@ func (l *drbdLink) startDay0Sync(o *drbdLink, nr int) {
 	delete(source.NeedsFullSync, o.res.nodeID)
 	delete(target.NeedsFullSync, l.res.nodeID)
 	if target.Bitmap[day0NodeID] == 0 {
-		target.Bitmap[day0NodeID] = target.Current
+		// All unused IDs get it, so a repair changes nothing.
+		target.Bitmap[day0NodeID], target.Flagged[day0NodeID] = target.Current, true
 	}
 	l.startSync(o, nr, false)
 }
 
 var (
 	dumpHeader = regexp.MustCompile(`max-peers (\d+);\s*node-id -1;\s*current-uuid 0x(\w+);\s*flags 0x00000091;`)
-	dumpPeer   = regexp.MustCompile(`peer\[(\d+)\] \{\s*bitmap-index (-?\d+);\s*bitmap-uuid 0x(\w+);`)
+	dumpPeer   = regexp.MustCompile(`peer\[(\d+)\] \{\s*bitmap-index (-?\d+);\s*bitmap-uuid 0x(\w+);[^}]*(\d);`)
 	dumpLayout = regexp.MustCompile(`(?s)la-size-sect (\d+);.*al-stripes (\d+);\s*al-stripe-size-4k (\d+);`)
 )
 
@@ -65,7 +66,7 @@ func (d *DRBD) restoreMD(c hostio.Cmd, o options, dev *Device) hostio.Result {
 			md.Slots[number(peer[1])] = slot
 		}
 		if uuid, _ := strconv.ParseUint(peer[3], 16, 64); uuid != 0 {
-			md.Bitmap[number(peer[1])] = uuid
+			md.Bitmap[number(peer[1])], md.Flagged[number(peer[1])] = uuid, peer[4] == "1"
 		}
 	}
 	for key := range dev.content().all() {

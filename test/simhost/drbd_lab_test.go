@@ -100,7 +100,7 @@ func (l *drbdLab) createMetadata(skipInitialSync bool) {
 		}
 		if i == 0 {
 			for id := 1; id < 32; id++ {
-				setGI(id, ":"+day0UUID+"::::")
+				setGI(id, ":"+day0UUID+"::::::::::1") // the flag protects it from repair-md
 			}
 			setGI(0, "1122334455667788:"+day0UUID+":::1:1")
 		} else if skipInitialSync {

@@ -44,6 +44,8 @@ type drbdMD struct {
 	Consistent, UpToDate, Primary, CrashedPrimary, Unclean bool
 	// NoActivityLog is set from an interrupted resize until the next attach.
 	NoActivityLog bool `json:",omitempty"`
+	// Flagged holds the node IDs whose flag "connected" a tool has set.
+	Flagged map[int]bool `json:",omitempty"`
 	// AgreedKiB is the size that the peers agreed on.
 	AgreedKiB int64
 	// DeviceBytes is the size that the device had when the internal metadata was placed at its end.
@@ -85,7 +87,7 @@ func readMD(d *Device) *drbdMD {
 	if text == "" || json.Unmarshal([]byte(text), md) != nil {
 		return nil
 	}
-	for _, m := range []*map[int]bool{&md.NeedsFullSync, &md.SeenDiskful, &md.KnownNodes} {
+	for _, m := range []*map[int]bool{&md.NeedsFullSync, &md.SeenDiskful, &md.KnownNodes, &md.Flagged} {
 		if *m == nil {
 			*m = map[int]bool{}
 		}
@@ -181,6 +183,16 @@ func (d *drbdMD) invalidate() {
 	d.Consistent, d.UpToDate = false, false
 	for peer := range d.Slots {
 		d.NeedsFullSync[peer] = true
+	}
+}
+
+// repair models "drbdmeta repair-md", which drbdadm runs before an attach since 9.24. The model has no bitmap UUID for
+// the last node ID, which the others get.
+func (d *drbdMD) repair() {
+	for id := range d.Bitmap {
+		if d.peerFlags(id) == 0 && !d.Flagged[id] {
+			delete(d.Bitmap, id)
+		}
 	}
 }
 

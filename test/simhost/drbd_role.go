@@ -155,6 +155,9 @@ func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Res
 		return refuse("(119) No valid meta-data signature found.\n\n" +
 			"\t==> Use 'drbdadm create-md res' to initialize meta-data area. <==\n")
 	}
+	if v.res.d.Utils == "" { // the default is new enough
+		d.repair()
+	}
 	if d.NodeID >= 0 && d.NodeID != v.res.nodeID {
 		return refuse("(168) The node-id in the meta-data does not match.")
 	}

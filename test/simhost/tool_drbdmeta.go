@@ -126,6 +126,7 @@ func newMD(dev *Device) *drbdMD {
 		NeedsFullSync: map[int]bool{},
 		SeenDiskful:   map[int]bool{},
 		KnownNodes:    map[int]bool{},
+		Flagged:       map[int]bool{},
 	}
 }
 
@@ -190,8 +191,10 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 			md.Consistent = u == 1
 		case i == 5:
 			md.UpToDate = u == 1
+		case i == 11:
+			md.Flagged[id] = u == 1
 		default:
-			return notModeled(c, "set-gi with flags other than consistent and up-to-date")
+			return notModeled(c, "set-gi with flags other than consistent, up-to-date and connected")
 		}
 	}
 	if !o.has("force") {

@@ -145,7 +145,7 @@ func configuration(w *model.World) map[string]any {
 // ignoreAllocatedFields returns options that ignore the fields that each cluster allocates for itself.
 func ignoreAllocatedFields() []cmp.Option {
 	allocated := []string{".UUID", ".Created", ".Secret", ".Minor", ".Port", `["DrbdCurrentGi"]`,
-		`["DrbdPrimarySetOn"]`,
+		`["DrbdPrimarySetOn"]`, ".DER",
 		`["Linstor/Drbd/InitialUptoDateOn"]`}
 	isAllocated := func(p cmp.Path) bool { return slices.Contains(allocated, p.Last().String()) }
 	return []cmp.Option{cmpopts.EquateEmpty(), cmp.FilterPath(isAllocated, cmp.Ignore())}

@@ -32,7 +32,7 @@ func Day0GI(s Start, day0 UUID) SetGI {
 	if s == StartFull {
 		return SetGI{Day0NodeID, Day0BitmapUUID(day0).String()}
 	}
-	return SetGI{Day0NodeID, fmt.Sprintf("%s:%s:::1:1", day0, Day0BitmapUUID(day0))}
+	return SetGI{Day0NodeID, fmt.Sprintf("%s:%s:::1:1%s", day0, Day0BitmapUUID(day0), keepBitmapUUID)}
 }
 
 // WithdrawDay0GI takes the UUID of a day-0 bitmap away from a node ID. With addToHistory, it also makes sure that the

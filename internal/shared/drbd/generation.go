@@ -84,7 +84,7 @@ func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 	case StartWinner:
 		var out []SetGI
 		for _, id := range peers {
-			out = append(out, SetGI{id, fmt.Sprintf(":%s::::", day0)})
+			out = append(out, SetGI{id, fmt.Sprintf(":%s::::%s", day0, keepBitmapUUID)})
 		}
 		return append(out, SetGI{nodeID, fmt.Sprintf("%s:%s:%s::1:1", random, day0, day0)})
 	case StartSkip:
@@ -93,10 +93,15 @@ func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 	}
 	var out []SetGI
 	for _, id := range peers {
-		out = append(out, SetGI{id, fmt.Sprintf(":%s::::", random^unusedGenerationMask)})
+		out = append(out, SetGI{id, fmt.Sprintf(":%s::::%s", random^unusedGenerationMask, keepBitmapUUID)})
 	}
 	return out
 }
+
+// keepBitmapUUID follows the first six fields of set-gi, and sets the peer's flag "connected", which has no other
+// effect here. Since drbd-utils 9.24, each attach gives all node IDs without a slot and without a flag the same bitmap
+// UUID (drbdmeta repair-md).
+const keepBitmapUUID = "::::::1"
 
 // unusedGenerationMask derives a UUID that never names data from one that may. It leaves the role bit unchanged.
 const unusedGenerationMask UUID = 0x5555555555555554

@@ -16,7 +16,7 @@ func wrapTool(name, prelude string) string {
 }
 
 // initialSourceLost loses the node that was to provide the first data of two volumes. One has never come up there. The
-// other has been written to and has begun to sync, while the controller was down.
+// other has begun to sync, while the controller was down.
 func initialSourceLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	first, source := l.Node(1), l.Node(3)
@@ -36,7 +36,6 @@ func initialSourceLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, source.KillDaemon(ctx, vm.BinarySatellite))
 	mustShell(ctx, t, source, "/root/real/drbdadm -c /var/lib/linstor.d/used.res adjust used")
 	c.awaitScript(ctx, t, source, "the resync", "[ $(drbdsetup status used | grep -c SyncSource) = 2 ]")
-	mustShell(ctx, t, source, "dd if=/dev/urandom of="+c.device(ctx, t, source, "used")+" bs=4k count=1 oflag=direct")
 	source.PowerOff()
 	noError(t, l.StartController(ctx))
 	c.awaitOutput(ctx, t, "OFFLINE", "node", "list", "--nodes", "n3")

@@ -82,9 +82,10 @@ const (
 	flagActivityLogClean = 1 << 7
 	flagNoActivityLog    = 1 << 8
 
-	flagPeerFullSync = 1 << 3
-	flagPeerSeen     = 1 << 4
-	flagPeerExists   = 1 << 16
+	flagPeerConnected = 1 << 0
+	flagPeerFullSync  = 1 << 3
+	flagPeerSeen      = 1 << 4
+	flagPeerExists    = 1 << 16
 )
 
 const noMetadataMessage = "No valid meta data found"

@@ -162,12 +162,12 @@ func (s day0Seed) dump(m Metadata, layout drbd.MetaLayout) []byte {
 	fmt.Fprintf(&b, "version \"v09\";\nmax-peers %d;\nnode-id -1;\ncurrent-uuid 0x%s;\nflags 0x%08x;\n",
 		m.MaxPeers, s.day0, flagDiskConsistent|flagDiskUpToDate|flagActivityLogClean)
 	for id := range metadataEntries {
-		uuid := drbd.UUID(0)
+		uuid, flags := drbd.UUID(0), 0
 		if id == drbd.Day0NodeID {
-			uuid = drbd.Day0BitmapUUID(s.day0)
+			uuid, flags = drbd.Day0BitmapUUID(s.day0), flagPeerConnected // as in drbd.Day0GI
 		}
 		fmt.Fprintf(&b, "peer[%d] {\nbitmap-index %d;\nbitmap-uuid 0x%s;\nbitmap-dagtag 0x%016X;\nflags 0x%08x;\n}\n",
-			id, slices.Index(s.peers, id), uuid, 0, 0)
+			id, slices.Index(s.peers, id), uuid, 0, flags)
 	}
 	fmt.Fprintf(&b, "history-uuids {\n%s}\n", strings.Repeat("0x0000000000000000;\n", metadataEntries))
 	sizeKiB := m.NetKiB()
