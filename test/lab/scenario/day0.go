@@ -174,17 +174,15 @@ done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 	c.removeSparse(ctx, t, v) // Compare would read all of it
 }
 
-// day0StaleSlot adds a disk from a source that was off while that node lost its previous disk. DRBD then takes the
-// almost empty bitmap of the previous disk for the day-0 bitmap.
+// day0StaleSlot adds a disk from a source that was inactive while that node lost its previous disk. DRBD then takes
+// the almost empty bitmap of the previous disk for the day-0 bitmap.
 func day0StaleSlot(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, n2 := bringUpReplicated(ctx, t, l), l.Node(2)
 	want := c.spawnFilled(ctx, t, threeReplicaGroup, "vol")
 	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "64M") // less than half is allocated
-	n2.PowerOff()
-	c.awaitOutput(ctx, t, "OFFLINE", "node", "list", "--nodes", "n2")
+	c.runCLI(ctx, t, "resource", "deactivate", "n2", "vol")
 	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
-	noError(t, n2.PowerOn(ctx))
-	noError(t, n2.StartSatellite(ctx))
+	c.runCLI(ctx, t, "resource", "activate", "n2", "vol")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
 	if !strings.Contains(n2.DaemonLog(ctx, vm.BinarySatellite, 1000), "withdraw the unreliable day-0 bitmap") {
 		t.Error("n2 still offers its day-0 bitmap")
