@@ -156,7 +156,6 @@ done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 	}
 
 	want := v.checksum(ctx, t, n1, device)
-	c.runCLI(ctx, t, "resource-definition", "drbd-options", v.name, "--unset-c-max-rate")
 	for _, n := range []*vm.Node{n1, n2} {
 		// A source that joins a running sync can keep stale marks, which a scrub has to clear first.
 		c.await(ctx, t, "the removal of the disk on "+n.Name(), func() (bool, string) {
@@ -164,6 +163,8 @@ done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 			return err == nil, out
 		})
 	}
+	// This also waits until n3 has applied the removals. A disk that returns before that gets a full sync.
+	c.runCLI(ctx, t, "resource-definition", "drbd-options", v.name, "--unset-c-max-rate")
 	start := time.Now()
 	c.runCLI(ctx, t, "resource", "toggle-disk", "n2", v.name, "--storage-pool", pool)
 	c.awaitSynced(ctx, t, v, n2, start)
