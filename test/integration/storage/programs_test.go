@@ -58,9 +58,9 @@ func TestProgramsOfACreation(t *testing.T) {
 			PlaceCount: new(v1.FlexInt(2)), StoragePoolList: []string{clustertest.PairPool}}})
 		const want = "lvcreate vgs lvs drbdsetup " +
 			"drbdmeta blkid " + // the checks for foreign data
-			"drbdmeta drbdmeta drbdadm drbdsetup " +
-			"drbdsetup" // after DRBD's events
-		if got := programsOf(c, func() { c.Spawn("thin", "db") }); got != want {
+			"drbdmeta drbdmeta drbdadm drbdsetup"
+		// DRBD's events cost one more scan, unless they have all arrived before the last one began.
+		if got := programsOf(c, func() { c.Spawn("thin", "db") }); got != want && got != want+" drbdsetup" {
 			t.Errorf("programs:\n got %s\nwant %s", got, want)
 		}
 	})
