@@ -28,6 +28,11 @@ func TestNewReplicasThatCannotConnectDoNotStopIO(t *testing.T) {
 				c.Call("POST", replicas+"?wait=1s", added[:disks])
 				time.Sleep(10 * time.Minute) // simulated time
 				c.WriteData("n1", "alone")
+				for _, f := range c.Diagnosis("data").Findings {
+					if f.Kind == v1.DoctorUnrelated {
+						t.Errorf("the doctor finds unrelated data: %s", f.Message)
+					}
+				}
 				c.Network.HealAll()
 				time.Sleep(5 * time.Minute)
 				c.ExpectReads("alone", "n1")
@@ -40,4 +45,25 @@ func TestNewReplicasThatCannotConnectDoNotStopIO(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReachableReplicaBesideTwoThatCannotConnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 4)
+		defer c.Close()
+		c.DefineResource("data", nil)
+		c.Network.Partition("n1", "n4")
+		for _, node := range []string{"n1", "n2", "n3", "n4"} {
+			c.Call("POST", "/v1/resource-definitions/data/resources?wait=1s",
+				[]v1.ResourceCreate{clustertest.ReplicaRequest(node, "pool")})
+			time.Sleep(time.Minute) // simulated time
+			c.WriteData("n1", node)
+		}
+		c.Network.HealAll()
+		time.Sleep(5 * time.Minute)
+		c.ExpectReads("n4", "n1", "n2", "n3", "n4")
+		if d, _ := c.World().Definitions.Get("data"); d.Props["DrbdOptions/Resource/quorum"] != "majority" {
+			t.Errorf("quorum stays off: %v", d.Props)
+		}
+	})
 }

@@ -105,8 +105,8 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 		return decision
 	}
 	if decision.Value != drbd.QuorumOff {
-		isFirstPeerMissing := in.Current == drbd.QuorumOff && awaitsFirstPeer(w, in.Resource)
-		if (!isOn && isRunningAlone(w, in.Resource)) || isFirstPeerMissing {
+		arePeersMissing := in.Current == drbd.QuorumOff && wouldBeOutvoted(w, in.Resource)
+		if (!isOn && isRunningAlone(w, in.Resource)) || arePeersMissing {
 			return drbd.QuorumDecision{Value: drbd.QuorumOff, Changed: in.Current != drbd.QuorumOff,
 				Reason: "Quorum of resource '" + in.Resource + "' stays off until a second disk has connected."}
 		}
@@ -138,26 +138,28 @@ func isRunningAlone(w *model.World, definition string) bool {
 	})
 }
 
-// awaitsFirstPeer reports whether a resource has its data on a single disk, to which no new disk has connected yet. A
-// firewall or a failing TLS handshake can prevent that for good, and the empty disks would then outvote it.
-func awaitsFirstPeer(w *model.World, definition string) bool {
+// wouldBeOutvoted reports whether at least half of the disks are new, and not connected to one with data. A firewall or
+// a failing TLS handshake can keep it that way, and quorum would then stop the I/O.
+func wouldBeOutvoted(w *model.World, definition string) bool {
 	d, _ := w.Definitions.Get(definition)
 	if !slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Initialized }) {
 		return false
 	}
 	disks := slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool { return !NeedsMetadata(r) })
-	withData := 0
+	isEmpty := func(r *model.Resource) bool {
+		return len(r.Volumes) > 0 && r.Volumes[0].Start == string(drbd.StartFull) && !WasUpToDate(w, r)
+	}
+	missing := 0
 	for _, r := range disks {
-		isConnected := func(o *model.Resource) bool { return IsConnected(w, definition, r.Node, o.Node) }
-		startedEmpty := len(r.Volumes) > 0 && r.Volumes[0].Start == string(drbd.StartFull)
-		if startedEmpty && !WasUpToDate(w, r) && !r.Inactive {
-			continue
-		}
-		if withData++; r.Inactive || slices.ContainsFunc(disks, isConnected) {
+		if r.Inactive {
 			return false
 		}
+		fills := func(o *model.Resource) bool { return !isEmpty(o) && IsConnected(w, definition, o.Node, r.Node) }
+		if isEmpty(r) && !slices.ContainsFunc(disks, fills) {
+			missing++
+		}
 	}
-	return withData <= 1
+	return missing > 0 && 2*missing >= len(disks)
 }
 
 // isMinorityLeft reports whether a disk is inactive, another one is offline, and none is known to have quorum. The

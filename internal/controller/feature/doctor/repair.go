@@ -107,6 +107,7 @@ func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspec
 		addIsolations(w, r, n)
 		addAttempts(r, n)
 		addHandshakes(w, r, n)
+		markEmptyDisks(d, n)
 		f.Nodes = append(f.Nodes, n)
 	}
 	out := diagnose.Diagnose(f)
