@@ -26,15 +26,31 @@ func touchedLiveDefinitions(tx *model.Tx) []*model.Definition {
 	return slices.DeleteFunc(touchedDefinitions(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// touchedOrOnChangedNode returns the touched definitions, plus the replicated or shared-pool definitions on
+// touchedOrOnChangedNode returns the touched definitions, plus the replicated, shared-pool or stopping definitions on
 // any node that was added, removed or changed.
 func touchedOrOnChangedNode(tx *model.Tx) []*model.Definition {
 	if change := tx.Touched(); !change.All && len(change.DirectNodes) == 0 {
 		return touchedDefinitions(tx)
 	}
-	out := slices.Concat(touchedDefinitions(tx), affectedDRBDDefinitions(tx), sharedPoolDefinitions(tx))
+	out := slices.Concat(touchedDefinitions(tx), affectedDRBDDefinitions(tx), sharedPoolDefinitions(tx),
+		stoppingDefinitions(tx))
 	slices.SortFunc(out, byName)
 	return slices.Compact(out)
+}
+
+// stoppingDefinitions returns the definitions whose rollback waits for a node that has changed.
+func stoppingDefinitions(tx *model.Tx) (out []*model.Definition) {
+	for _, node := range tx.Touched().DirectNodes {
+		if !hasNodeChanged(tx, node) {
+			continue
+		}
+		for r := range tx.ResourcesOn(node) {
+			if d, ok := tx.Definitions.Get(r.Definition); ok && d.Rollback != nil && d.Rollback.Stopping {
+				out = append(out, d)
+			}
+		}
+	}
+	return out
 }
 
 // sharedPoolDefinitions returns the definitions in the shared pools of nodes that were added, removed or

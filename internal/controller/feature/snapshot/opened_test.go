@@ -160,3 +160,39 @@ func plainDevices(c *clustertest.Cluster) (out []plainDevice) {
 	}
 	return out
 }
+
+// A change of a node does not touch its unreplicated resources, and no report follows it.
+func TestRollbackOfAPlainVolumeContinuesWithoutALostNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		c.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer { return lostAtStop{p, n} }
+		c.StartWithDRBD(2)
+		defer c.Close()
+		c.DefineResource("aa", nil)
+		for _, node := range []string{"n1", "n2"} {
+			plain := clustertest.ReplicaRequest(node, "pool")
+			plain.LayerList = []v1.LayerType{v1.LayerTypeStorage}
+			c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{plain})
+		}
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Call("POST", rollbackAA+"s1?wait=1s", nil)
+		time.Sleep(time.Minute) // simulated time
+		if d, _ := c.World().Definitions.Get("aa"); d.Rollback != nil && d.Rollback.Stopping {
+			t.Error("the rollback still waits for the lost node")
+		}
+	})
+}
+
+// lostAtStop loses n2 while it is asked to take a resource down, after the other node has done so.
+type lostAtStop struct {
+	link.Peer
+	node *cluster.Node
+}
+
+func (p lostAtStop) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
+	if p.node.Name == "n2" && slices.ContainsFunc(set.Resources, func(r wire.Resource) bool { return r.Inactive }) {
+		time.Sleep(2 * time.Second) // simulated time
+		p.node.Disconnect()
+	}
+	return p.Peer.Apply(ctx, set)
+}
