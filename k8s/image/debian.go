@@ -32,7 +32,6 @@ type rootFS struct {
 // bootstrapArguments returns the arguments for mmdebstrap, which writes the root file system to standard
 // output.
 func bootstrapArguments(b baseImage, arch, mirror string) []string {
-	suite := cmp.Or(b.suite, debianSuite)
 	return []string{
 		"--quiet", "--variant=essential", "--format=tar", "--skip=output/dev", "--architectures=" + arch,
 		"--include=" + strings.Join(b.packages, ","),
@@ -42,10 +41,10 @@ func bootstrapArguments(b baseImage, arch, mirror string) []string {
 		// resolv.conf and hostname are copies of the build host's files. The other files hold IDs that must
 		// differ between nodes.
 		`--customize-hook=cd "$1/etc" && rm -f resolv.conf hostname machine-id hostid nvme/hostnqn nvme/hostid`,
-		suite, "-",
-		"deb " + mirror + "/debian " + suite + " main contrib",
-		"deb " + mirror + "/debian " + suite + "-updates main",
-		"deb " + mirror + "/debian-security " + suite + "-security main",
+		debianSuite, "-",
+		"deb " + mirror + "/debian " + debianSuite + " main contrib",
+		"deb " + mirror + "/debian " + debianSuite + "-updates main",
+		"deb " + mirror + "/debian-security " + debianSuite + "-security main",
 	}
 }
 

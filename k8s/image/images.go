@@ -3,8 +3,6 @@ package main
 // baseImage is a Debian root file system that several images share as their first layer.
 type baseImage struct {
 	name string
-	// suite is the release of Debian, if it is not debianSuite.
-	suite string
 	// packages are installed in addition to Debian's essential packages.
 	packages []string
 }
@@ -48,7 +46,6 @@ const stateDirEnv = "HOLDFAST_SATELLITE_STATE_DIRECTORY=/var/lib/linstor.d/holdf
 func imageDefinitions() []imageDefinition {
 	minimal := baseImage{name: "minimal", packages: []string{"ca-certificates"}}
 	nfs := baseImage{name: "nfs", packages: []string{"nfs-ganesha", "nfs-ganesha-vfs"}}
-	tlshd := baseImage{name: "tlshd", suite: "trixie", packages: []string{"kmod", "ktls-utils"}}
 	storage := baseImage{name: "storage", packages: []string{
 		"bcache-tools", "btrfs-progs", "ca-certificates", "cryptsetup-bin", "dmsetup", "drbd-utils", "e2fsprogs",
 		"iproute2", "kmod", "lvm2", "mount", "nvme-cli", "procps", "smartmontools", "socat", "thin-provisioning-tools",
@@ -77,8 +74,6 @@ func imageDefinitions() []imageDefinition {
 		{name: "holdfast-satellite", base: storage, binaries: []string{"holdfast-satellite", "holdfast"}, links: client,
 			files: lvm, tools: satelliteTools(),
 			env: []string{disableUdevEnv, stateDirEnv}},
-		{name: "holdfast-tlshd", base: tlshd, binaries: []string{"holdfast-satellite"},
-			tools: []string{"modprobe", "tlshd"}, env: []string{stateDirEnv}},
 	}
 }
 

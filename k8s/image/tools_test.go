@@ -21,8 +21,6 @@ func TestSatelliteTools(t *testing.T) {
 	// 'node check' runs these to inspect the host's own services and configuration, and its disks before an
 	// installation. A pod does neither.
 	hostOnly = append(hostOnly, "cmp", "firewall-cmd", "lvmconfig", "multipath", "timedatectl", "ufw")
-	// This one runs only under systemd. In a pod, it has an image of its own.
-	hostOnly = append(hostOnly, "tlshd")
 	commands := commandsIn(satelliteSource(t))
 	delete(commands, "adjust") // a subcommand of drbdadm, in a variable named argv
 	for _, known := range []string{"flock", "lvextend", "mkfs.xfs", "getent", "zpool"} {

@@ -17,11 +17,11 @@ overrides:
   deb:
     replaces: [linstor-satellite]
     depends: [util-linux, lvm2, udev, kmod, passwd]
-    recommends: [drbd-utils, cryptsetup-bin, thin-provisioning-tools, e2fsprogs, xfsprogs, ktls-utils]
+    recommends: [drbd-utils, cryptsetup-bin, thin-provisioning-tools, e2fsprogs, xfsprogs]
     suggests: [zfsutils-linux, nvme-cli, smartmontools, bcache-tools, btrfs-progs]
   rpm:
     depends: [util-linux, lvm2, /usr/bin/udevadm, kmod, /usr/sbin/groupadd]
-    recommends: [drbd-utils, cryptsetup, device-mapper-persistent-data, e2fsprogs, xfsprogs, ktls-utils]
+    recommends: [drbd-utils, cryptsetup, device-mapper-persistent-data, e2fsprogs, xfsprogs]
     suggests: [zfs, nvme-cli, smartmontools, bcache-tools]
 # File modes are explicit, because the modes in a checkout depend on the user's umask.
 contents:

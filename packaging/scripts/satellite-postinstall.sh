@@ -11,5 +11,6 @@ getent group holdfast >/dev/null || groupadd --system holdfast
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true
 	systemctl try-restart holdfast-satellite.service || true
+	systemctl try-restart holdfast-tlshd.service || true
 	systemctl try-restart holdfast-docker.service || true
 fi

@@ -18,7 +18,7 @@ type TLSDaemon int
 
 // The states of tlshd.
 const (
-	// TLSDaemonSupervised is Holdfast's daemon, which runs whenever it has a configuration.
+	// TLSDaemonSupervised is Holdfast's daemon, which runs whenever it has a certificate.
 	TLSDaemonSupervised TLSDaemon = iota
 	// TLSDaemonDead is a daemon that does not run.
 	TLSDaemonDead
@@ -43,11 +43,11 @@ func (d *DRBD) ProbeTLSDaemon() (isRunning, isSupervised bool) {
 }
 
 func (d *DRBD) hasTLSDaemon() bool {
-	isConfigured := d.m.files.at(d.tlsFile("tlshd.conf")) != nil
+	isConfigured := d.m.files.at(d.tlsFile("tlshd-certificate.pem")) != nil
 	return d.tlshd == TLSDaemonExternal || (d.tlshd == TLSDaemonSupervised && isConfigured)
 }
 
-// shakeHands models the TLS handshakes of a connection as ktls-utils 1.0.0 and DRBD 9.3.3 perform them. An end that has
+// shakeHands models the TLS handshakes of a connection as DRBD 9.3.3 performs them. An end that has
 // no daemon, or rejects its peer, becomes StandAlone. The other end only sees a timeout, and keeps trying.
 func (l *drbdLink) shakeHands(o *drbdLink) (isDone bool) {
 	here, there := l.res.d, o.res.d

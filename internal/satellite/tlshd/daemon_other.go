@@ -13,5 +13,10 @@ import (
 // Probe is implemented only on Linux.
 func Probe(string) (Daemons, error) { return Daemons{}, errors.ErrUnsupported }
 
-// Become is implemented only on Linux.
-func Become(context.Context, hostio.Host, string, *slog.Logger) error { return errors.ErrUnsupported }
+// Serve is implemented only on Linux.
+func Serve(context.Context, hostio.Host, string, *slog.Logger) error { return errors.ErrUnsupported }
+
+// ServeOwnCertificates is implemented only on Linux.
+func ServeOwnCertificates(context.Context, hostio.Host, string, *slog.Logger) error {
+	return errors.ErrUnsupported
+}

@@ -1,7 +1,6 @@
 package tlshd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"path/filepath"
@@ -61,8 +60,8 @@ func (i *Installer) assess(ctx context.Context, d Daemons, probeErr error) link.
 		return problem("it is unknown whether tlshd is running: "+probeErr.Error(),
 			"Load the kernel module netlink_diag.")
 	case d.Listening == 0:
-		return problem("tlshd is not running", "Install ktls-utils, and see 'systemctl status "+unit+"'. Without "+
-			"systemd, run 'holdfast-satellite "+Command+"'; on Kubernetes, set internalTLS.tlsHandshakeDaemon.")
+		return problem("tlshd is not running", "See 'systemctl status "+unit+"'. Without systemd, run "+
+			"'holdfast-satellite "+Command+"'; on Kubernetes, set internalTLS.tlsHandshakeDaemon.")
 	case d.Listening > 1:
 		return problem("several instances of tlshd compete for the handshakes", "Stop all but one.")
 	case !i.loadModule(ctx):
@@ -82,12 +81,9 @@ func (i *Installer) startUnit(ctx context.Context, d Daemons) (report link.NodeT
 	if isOtherDaemon || configOptionPattern.Match(shown.Stdout) {
 		return i.yield(ctx), true
 	}
-	if mounts, _ := i.host.ReadFile(ctx, "/proc/mounts"); bytes.Contains(mounts, []byte("xprtsec=tls")) {
-		return problem("NFS mounts need the system's tlshd, which has no certificate for DRBD",
+	if user := i.otherUser(ctx); user != "" {
+		return problem(user+" need the system's tlshd, which has no certificate for DRBD",
 			"Configure your own certificates in /etc/tlshd.conf on all nodes."), true
-	}
-	if !i.succeeds(ctx, "tlshd", "--version") {
-		return problem("tlshd is not installed", "Install the package ktls-utils."), true
 	}
 	if _, err := hostio.RunChecked(ctx, i.host, hostio.Command("systemctl", "enable", "--now", unit)); err != nil {
 		return problem("tlshd cannot be started: "+err.Error(), "See 'systemctl status "+unit+"'."), true
@@ -97,11 +93,28 @@ func (i *Installer) startUnit(ctx context.Context, d Daemons) (report link.NodeT
 	return report, false
 }
 
+// otherUser names what else needs handshakes on this host, or returns "". Holdfast's daemon serves only DRBD.
+func (i *Installer) otherUser(ctx context.Context) string {
+	for _, sign := range []struct{ user, files, pattern string }{
+		{"NFS mounts", "/proc/mounts", `xprtsec=m?tls`},
+		{"NVMe connections", "/sys/class/nvme/*/tls_key", `[1-9a-f]`},
+		{"NVMe targets", "/sys/kernel/config/nvmet/ports/*/addr_tsas", `tls`},
+	} {
+		paths, _ := i.host.Glob(ctx, sign.files)
+		for _, path := range paths {
+			if text, _ := i.host.ReadFile(ctx, path); regexp.MustCompile(sign.pattern).Match(text) {
+				return sign.user
+			}
+		}
+	}
+	return ""
+}
+
 // yield leaves the handshakes to the administrator's daemon.
 func (i *Installer) yield(ctx context.Context) link.NodeTLSReport {
 	d, err := i.probe()
 	// Ours keeps running until the other one is started, because the peers may still depend on its certificate.
-	if path := filepath.Join(i.dir, configFile); err == nil && !d.IsOursRunning && i.exists(ctx, path) {
+	if path := filepath.Join(i.dir, certificateFile); err == nil && !d.IsOursRunning && i.exists(ctx, path) {
 		if err := i.host.Remove(ctx, path); err != nil {
 			return problem(err.Error(), "Repair the satellite's state directory.")
 		}

@@ -1,7 +1,6 @@
 package tlshd_test
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -17,19 +16,19 @@ import (
 
 // host is a machine with systemd on which another tlshd is running.
 type host struct {
-	config, unitCommand, mounts string
-	isNotAUnit                  bool
+	config, unitCommand, mounts, nvmeKey string
+	isNotAUnit                           bool
 }
 
-func (h host) install(t *testing.T) (*simhost.Machine, link.NodeTLSReport) {
+func (h host) install(t *testing.T) link.NodeTLSReport {
 	m, daemons := simhost.NewMachine("n1"), tlshd.Daemons{Listening: 1}
-	for _, dir := range []string{"/run/systemd/system", "/state", "/etc", "/proc"} {
+	for _, dir := range []string{"/run/systemd/system", "/state", "/etc", "/proc", "/sys/class/nvme/nvme0"} {
 		m.MakeDir(dir)
 	}
-	for path, text := range map[string]string{"/etc/tlshd.conf": h.config, "/proc/mounts": h.mounts} {
+	for path, text := range map[string]string{"/etc/tlshd.conf": h.config, "/proc/mounts": h.mounts,
+		"/sys/class/nvme/nvme0/tls_key": h.nvmeKey} {
 		check(t, m.WriteFile(t.Context(), hostio.File{Path: path, Data: []byte(text)}))
 	}
-	m.Register("tlshd", func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{} })
 	m.Register("systemctl", func(_ *simhost.Machine, c hostio.Cmd) hostio.Result {
 		daemons.IsOursRunning = daemons.IsOursRunning || slices.Contains(c.Argv, "enable")
 		if c.Argv[1] == "is-active" && h.isNotAUnit {
@@ -44,7 +43,7 @@ func (h host) install(t *testing.T) (*simhost.Machine, link.NodeTLSReport) {
 	check(t, err)
 	der, err := ca.IssueReplication("n1", key)
 	check(t, err)
-	return m, installer.Install(t.Context(), link.NodeTLS{Certificate: der, Trusted: [][]byte{der}})
+	return installer.Install(t.Context(), link.NodeTLS{Certificate: der, Trusted: [][]byte{der}})
 }
 
 func check(t *testing.T, err error) {
@@ -65,26 +64,15 @@ func TestOnlyAnUnusedDaemonIsReplaced(t *testing.T) {
 		"other file":   {host: host{unitCommand: " -c /my.conf"}, isExternal: true},
 		"container":    {host: host{isNotAUnit: true}, isExternal: true},
 		"NFS":          {host: host{mounts: "a:/ /mnt nfs4 rw,xprtsec=tls 0 0\n"}, wantProblem: "NFS mounts"},
+		"NVMe":         {host: host{nvmeKey: "0a3b45c1\n"}, wantProblem: "NVMe connections"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			_, got := c.host.install(t)
+			got := c.host.install(t)
 			hasProblem := got.Problem != ""
 			if got.External != c.isExternal || hasProblem != (c.wantProblem != "") ||
 				!strings.Contains(got.Problem, c.wantProblem) {
 				t.Errorf("%s: report = %+v", name, got)
 			}
 		})
-	}
-}
-
-// TestKeyIsInTheTrustStore ensures that tlshd cannot work with the system's CAs.
-func TestKeyIsInTheTrustStore(t *testing.T) {
-	m, _ := host{}.install(t)
-	config, err := m.ReadFile(t.Context(), "/state/tlshd.conf")
-	check(t, err)
-	for _, setting := range []string{"truststore", "private_key"} {
-		if bytes.Count(config, []byte(setting+"=/state/tlshd-trust.pem\n")) != 2 {
-			t.Errorf("configuration:\n%s", config)
-		}
 	}
 }

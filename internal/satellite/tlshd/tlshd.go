@@ -20,15 +20,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 )
 
+// Command is the subcommand of holdfast-satellite that is the daemon. A service manager runs and restarts it.
+const Command = "tlshd"
+
 // The files in the satellite's state directory.
 const (
-	keyFile         = "tlshd-key.pem"
-	certificateFile = "tlshd-certificate.pem"
-	// trustFile also has the key that the daemon uses. If its trust store is missing, tlshd trusts the system's CAs;
-	// this way, it then has no key either.
+	keyFile   = "tlshd-key.pem"
 	trustFile = "tlshd-trust.pem"
-	// configFile is written last, and exists only if Holdfast's daemon should run.
-	configFile = "tlshd.conf"
+	// certificateFile is written last, and exists only if Holdfast's daemon should run.
+	certificateFile = "tlshd-certificate.pem"
 )
 
 // Daemons is what the kernel knows about the handshake daemons of the node.
@@ -61,32 +61,29 @@ func (i *Installer) lock() (unlock func()) {
 // PublicKey returns the node's public key in PKIX format. The first call generates the key.
 func (i *Installer) PublicKey(ctx context.Context) ([]byte, error) {
 	defer i.lock()()
-	_, public, err := i.key(ctx)
-	return public, err
+	return i.publicKey(ctx)
 }
 
-// key returns the private key in PEM format, and the public key.
-func (i *Installer) key(ctx context.Context) (private, public []byte, err error) {
+func (i *Installer) publicKey(ctx context.Context) ([]byte, error) {
 	path := filepath.Join(i.dir, keyFile)
-	private, err = i.host.ReadFile(ctx, path)
+	private, err := i.host.ReadFile(ctx, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if private, err = newKey(); err == nil {
 			err = i.host.WriteFile(ctx, hostio.File{Path: path, Data: private, Mode: 0o600})
 		}
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot provide the key %s: %w", path, err)
+		return nil, fmt.Errorf("cannot provide the key %s: %w", path, err)
 	}
 	block, _ := pem.Decode(private)
 	if block == nil {
-		return nil, nil, fmt.Errorf("%s has no key", path)
+		return nil, fmt.Errorf("%s has no key", path)
 	}
 	key, err := x509.ParseECPrivateKey(block.Bytes)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s has no valid key: %w", path, err)
+		return nil, fmt.Errorf("%s has no valid key: %w", path, err)
 	}
-	public, err = x509.MarshalPKIXPublicKey(key.Public())
-	return private, public, err
+	return x509.MarshalPKIXPublicKey(key.Public())
 }
 
 func newKey() ([]byte, error) {
@@ -98,37 +95,35 @@ func newKey() ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), err
 }
 
-// writeFiles brings the daemon's files up to date. tlshd reads the certificates for each handshake, so it needs no
-// restart. isNew is set if the configuration has just been written.
+// writeFiles brings the daemon's files up to date. It reads them for each handshake, so it needs no restart. isNew is
+// set if the certificate has just been written.
 func (i *Installer) writeFiles(ctx context.Context, want link.NodeTLS) (isNew bool, err error) {
-	trust, public, err := i.key(ctx)
+	public, err := i.publicKey(ctx)
 	if err != nil {
 		return false, err
 	}
+	var trust []byte
 	for _, der := range want.Trusted {
 		trust = append(trust, certificatePEM(der)...)
 	}
-	trustPath, certificatePath := filepath.Join(i.dir, trustFile), filepath.Join(i.dir, certificateFile)
-	if _, err := i.update(ctx, trustPath, trust, 0o600); err != nil {
+	if _, err := i.update(ctx, trustFile, trust); err != nil {
 		return false, err
 	}
 	c, err := x509.ParseCertificate(want.Certificate)
 	if err != nil || !bytes.Equal(c.RawSubjectPublicKeyInfo, public) {
 		return false, errNoCertificate
 	}
-	if _, err := i.update(ctx, certificatePath, certificatePEM(want.Certificate), 0o644); err != nil {
-		return false, err
-	}
-	return i.update(ctx, filepath.Join(i.dir, configFile), configText(trustPath, certificatePath, trustPath), 0o644)
+	return i.update(ctx, certificateFile, certificatePEM(want.Certificate))
 }
 
 var errNoCertificate = errors.New("the controller has issued no certificate for the node's key")
 
-func (i *Installer) update(ctx context.Context, path string, data []byte, mode uint32) (isChanged bool, err error) {
+func (i *Installer) update(ctx context.Context, name string, data []byte) (isChanged bool, err error) {
+	path := filepath.Join(i.dir, name)
 	if old, err := i.host.ReadFile(ctx, path); err == nil && bytes.Equal(old, data) {
 		return false, nil
 	}
-	if err := i.host.WriteFile(ctx, hostio.File{Path: path, Data: data, Mode: mode}); err != nil {
+	if err := i.host.WriteFile(ctx, hostio.File{Path: path, Data: data, Mode: 0o644}); err != nil {
 		return false, fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return true, nil
@@ -136,13 +131,4 @@ func (i *Installer) update(ctx context.Context, path string, data []byte, mode u
 
 func certificatePEM(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-}
-
-// configText returns the daemon's configuration. Each node is both client and server.
-func configText(trust, certificate, key string) (text []byte) {
-	for _, role := range []string{"client", "server"} {
-		text = fmt.Appendf(text, "[authenticate.%s]\nx509.truststore=%s\nx509.certificate=%s\nx509.private_key=%s\n",
-			role, trust, certificate, key)
-	}
-	return text
 }

@@ -121,6 +121,7 @@ func featureScenarios(drbd []string) []Scenario {
 			Run: satelliteImage},
 		{Name: "tls/under-load", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsUnderLoad},
 		{Name: "tls/fails-closed", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsFailsClosed},
+		{Name: "tls/impostors", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsImpostors},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/luks-thin", Modules: drbd, Binaries: true, Run: thinLUKS},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},

@@ -70,7 +70,6 @@ func tlsUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 // tlsFailsClosed breaks the handshakes of a resource with two disks and a tiebreaker. The nodes have no systemd.
 func tlsFailsClosed(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, l.AddPackages(ctx, "tcpdump", "openssl"))
-	noError(t, l.AddTLSDaemon(ctx))
 	c := bringUpReplicated(ctx, t, l)
 	one, two := l.Node(1), l.Node(2)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "40M")

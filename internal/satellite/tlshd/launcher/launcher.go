@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
 )
 
-// Main becomes tlshd. The optional argument is a directory with the user's own certificates.
+// Main runs the daemon. The optional argument is a directory with the user's own certificates.
 func Main(st daemon.Streams, args []string, load func([]string) (*config.Satellite, error)) int {
 	const binaryName = "holdfast-satellite"
 	s, err := load(args)
@@ -23,12 +23,10 @@ func Main(st daemon.Streams, args []string, load func([]string) (*config.Satelli
 	if code, proceed := daemon.HandleStartup(st, binaryName, version.Get().String(), s, err); !proceed {
 		return code
 	}
-	dir := s.StateDir
+	serve, dir := tlshd.Serve, s.StateDir
 	if len(s.Args) == 1 {
-		dir, err = tlshd.ConfigureOwnCertificates(s.Args[0])
+		serve, dir = tlshd.ServeOwnCertificates, s.Args[0]
 	}
-	if err == nil {
-		err = tlshd.Become(context.Background(), oshost.New(), dir, slog.New(slog.NewTextHandler(st.Err, nil)))
-	}
+	err = serve(context.Background(), oshost.New(), dir, slog.New(slog.NewTextHandler(st.Err, nil)))
 	return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 }

@@ -43,7 +43,7 @@ func renderWatchdog(
 		copyFields(findByName(to["containers"], "watchdog"), findByName(from["containers"], satelliteName),
 			"image", "imagePullPolicy", "env", "envFrom", "volumeMounts", "securityContext")
 		copyFields(findByName(to["containers"], handshakeDaemonName), findByName(from["containers"], satelliteName),
-			"imagePullPolicy", "env", "envFrom", "volumeMounts", "securityContext")
+			"image", "imagePullPolicy", "env", "envFrom", "volumeMounts", "securityContext")
 	}
 	return all, err
 }
@@ -59,7 +59,7 @@ func handshakeDaemonPatch(t *v1.InternalTLS) v1.Patch {
 		args += ", " + linkTLSDir
 	}
 	return templatePatch("DaemonSet", watchdogName, fmt.Appendf(nil, `{spec: {containers: [{name: %s, `+
-		`image: "holdfast-tlshd:dev", args: [%s], resources: {requests: {cpu: 10m, memory: 16Mi}}}]}}`,
+		`image: "holdfast-satellite:dev", args: [%s], resources: {requests: {cpu: 10m, memory: 16Mi}}}]}}`,
 		handshakeDaemonName, args))
 }
 
