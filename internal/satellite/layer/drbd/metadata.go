@@ -34,6 +34,8 @@ type Metadata struct {
 	Bitmap map[int]drbd.UUID
 	// Slots lists the node IDs that have a bitmap slot.
 	Slots []int
+	// Connected lists the node IDs with which the disk was replicating when it was last attached.
+	Connected []int
 	// FullSync lists the node IDs toward which all blocks become out of sync when the disk is attached.
 	FullSync []int
 	// KnownPeers lists the node IDs that were once in the cluster or that a peer has reported. Until they are
@@ -222,6 +224,9 @@ func (d *dumpParser) addFlags(flags uint64) {
 	}
 	if flags&(flagPeerSeen|flagPeerExists) != 0 {
 		d.md.KnownPeers = append(d.md.KnownPeers, d.peer)
+	}
+	if flags&flagPeerConnected != 0 && slices.Contains(d.md.Slots, d.peer) {
+		d.md.Connected = append(d.md.Connected, d.peer)
 	}
 	if flags&flagPeerFullSync != 0 {
 		d.md.FullSync = append(d.md.FullSync, d.peer)

@@ -68,7 +68,10 @@ func (p *planner) mayHaveIncompleteDay0Bitmap(volume int, m Metadata) bool {
 	hasStaleSlot := slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
 		return n.Diskless && slices.Contains(m.Slots, n.NodeID)
 	})
-	return hasStaleSlot || m.NoActivityLog || p.hasCrashedAfterResync(volume)
+	// At the end of a resync, DRBD records that the disk is UpToDate just before it writes the bitmap. A disk that has
+	// outlived its connections is past that moment.
+	mayHaveEndedResync := p.hasCrashedAfterResync(volume) && len(m.Connected) > 0
+	return hasStaleSlot || m.NoActivityLog || mayHaveEndedResync
 }
 
 // reportLostDay0Bitmaps repeats what a plan has found, until the controller no longer counts on those bitmaps.

@@ -18,8 +18,11 @@ func TestIncompleteDay0BitmapIsWithdrawn(t *testing.T) {
 		"stale slot":         {func(m *Metadata, _ *ObservedState) { m.Slots = []int{2} }, withdrawn},
 		"interrupted resize": {func(m *Metadata, _ *ObservedState) { m.NoActivityLog = true }, withdrawn},
 		"end of a resync": {func(m *Metadata, o *ObservedState) {
-			m.Unclean, o.ResyncRecords = true, map[int]bool{0: true}
+			m.Unclean, m.Connected, o.ResyncRecords = true, []int{3}, map[int]bool{0: true}
 		}, withdrawn},
+		"last node to stop": {func(m *Metadata, o *ObservedState) {
+			m.Unclean, o.ResyncRecords = true, map[int]bool{0: true}
+		}, ""},
 	} {
 		m := Metadata{Current: 0xCC00, History: []drbd.UUID{0xBB00},
 			Bitmap: map[int]drbd.UUID{0: uuid, 3: 0xBB00, 5: uuid}}
@@ -37,6 +40,23 @@ func TestIncompleteDay0BitmapIsWithdrawn(t *testing.T) {
 		}
 		if text := strings.Join(got, ", "); text != c.commands || (len(p.out.LostDay0Bitmaps) > 0) != (text != "") {
 			t.Errorf("%s: got %q and the report %v, want %q", name, text, p.out.LostDay0Bitmaps, c.commands)
+		}
+	}
+}
+
+// TestResyncIsRecordedBeforeItCanBegin covers a resync that is too short for the satellite to see it.
+func TestResyncIsRecordedBeforeItCanBegin(t *testing.T) {
+	for name, c := range map[string]struct {
+		create     *CreateGrant
+		isRecorded bool
+	}{"returning disk": {isRecorded: true}, "new disk": {create: &CreateGrant{}}} {
+		p := planner{o: &ObservedState{State: &State{}}, w: &DesiredState{
+			Meta: map[int]DesiredMetadata{0: {HasDay0Bitmap: true, Create: c.create}},
+			Resource: Resource{Local: "a", Volumes: []Volume{{}},
+				Nodes: []Node{{Name: "a", NodeID: 1}, {Name: "b", NodeID: 2}}},
+		}}
+		if err := p.flushResyncs(); err != nil || (len(p.out.Steps) == 1) != c.isRecorded {
+			t.Errorf("%s: steps = %+v, error = %v", name, p.out.Steps, err)
 		}
 	}
 }

@@ -41,7 +41,9 @@ func (p *planner) flushResyncs() error {
 			p.out.IsUnverified = true
 		}
 		d, _ := p.device(v.Number)
-		mayBeTarget := d.Disk == drbd.DiskInconsistent || (isExternal && p.mayBeSyncTarget(v.Number))
+		// A disk that is being created has a resync only if it starts Inconsistent, which the satellite sees.
+		isNew := p.w.Meta[v.Number].Create != nil && !isExternal
+		mayBeTarget := d.Disk == drbd.DiskInconsistent || (!isNew && p.mayBeSyncTarget(v.Number))
 		switch isRecorded := p.o.ResyncRecords[v.Number]; {
 		case mayBeTarget && !isRecorded:
 			p.out.Steps = append(p.out.Steps, provider.Step{
@@ -50,8 +52,11 @@ func (p *planner) flushResyncs() error {
 				Why: fmt.Sprintf("record that volume %d may be resynced", v.Number),
 			})
 		case !mayBeTarget && isRecorded && p.isAttached(v.Number):
-			p.addCommand(provider.EffectModify, fmt.Sprintf("flush the resynced blocks of volume %d", v.Number),
-				"sync", v.BackingPath)
+			argv := []string{"sync", v.BackingPath}
+			if isExternal {
+				argv = append(argv, v.MetaPath)
+			}
+			p.addCommand(provider.EffectModify, fmt.Sprintf("flush the resynced blocks of volume %d", v.Number), argv...)
 			p.removeResyncRecord(v.Number)
 		}
 	}
