@@ -62,7 +62,8 @@ func checkHandshakes(f *health.Collector, d *model.Definition, node string, repo
 		f.Add("handshake "+node+" "+peer, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertCritical, Node: node,
 				Message: "The TLS handshake of " + node + " with " + peer + " fails.",
-				Cause:   "one of the nodes does not accept the other's certificate, or its tlshd does not work",
+				Cause: "one of the nodes does not accept the other's certificate, for example after 'node revoke', " +
+					"or its tlshd does not work",
 				Correction: "See the log of tlshd on both nodes, for example with 'journalctl -t tlshd'. " +
 					"The nodes keep trying, and never fall back to clear text.",
 				Command: "holdfast explain resource " + d.Name}
