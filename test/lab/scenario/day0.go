@@ -121,11 +121,11 @@ func day0Sync(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "resource", "delete", "n2", restored.name) // Compare would read all of it
 }
 
-// day0SyncFaults hands the data of a large thin volume from disk to disk, so that a block that any of their day-0
-// bitmaps has missed is lost. A full sync would exceed the time limit.
-func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c, n1, n2, n3 := bringUpOvercommitted(ctx, t, l), l.Node(1), l.Node(2), l.Node(3)
-	v := sparseVolume{"vol", 1 << 20}
+// addDiskWithFaults creates a volume on n1 and n2, and gives n3 a disk under a writer, with power cuts of n2 and n3. It
+// returns the seconds from the return of n3 until its disk is UpToDate.
+func (c cluster) addDiskWithFaults(ctx context.Context, t *testing.T, v sparseVolume) float64 {
+	t.Helper()
+	n1, n2, n3 := c.lab.Node(1), c.lab.Node(2), c.lab.Node(3)
 	restart := func(n *vm.Node) {
 		n.PowerOff()
 		noError(t, n.PowerOn(ctx))
@@ -137,25 +137,38 @@ func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
 	device := c.device(ctx, t, n1, v.name)
 
 	// The writer uses other blocks of each piece than the first 8 MiB, and never writes one twice.
-	mustShell(ctx, t, n1, `touch /run/write; (exec 3<>`+device+`; i=0; while [ -e /run/write ]; do
-	dd if=/dev/urandom bs=64k count=1 seek=$((i%32*524288+128+i/32)) oflag=direct of=`+device+` || touch /run/failed
+	mustShell(ctx, t, n1, fmt.Sprint("piece=", v.sizeMiB/32*16)+`; rm -f /run/stopped; touch /run/write
+(exec 3<>`+device+`; i=0; while [ -e /run/write ]; do
+	dd if=/dev/urandom bs=64k count=1 seek=$((i%32*piece+128+i/32)) oflag=direct of=`+device+` || touch /run/failed
 	i=$((i+1)); sleep 0.5
 done; touch /run/stopped) >/dev/null 2>&1 </dev/null &`)
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", v.name, "--c-max-rate", "16M") // time to cut the power
 	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", v.name, "--storage-pool", pool)
 	mustShell(ctx, t, n3,
-		`timeout 200 bash -c 'until drbdsetup status vol 2>&1 | grep -q "done:[4-9][0-9]"; do sleep 0.2; done'`)
+		`timeout 200 bash -c 'until drbdsetup status 2>&1 | grep -q "done:[4-9][0-9]"; do sleep 0.2; done'`)
 	restart(n3)
-	c.awaitSynced(ctx, t, v, n3, time.Now())
+	seconds := c.awaitSynced(ctx, t, v, n3, time.Now())
 	mustShell(ctx, t, n1, "rm /run/write; until [ -e /run/stopped ]; do sleep 0.1; done; [ ! -e /run/failed ]")
 	c.awaitDisks(ctx, t, v.name, upToDate, upToDate, upToDate)
 	v.checkCopy(ctx, t, n1, n3)
-	written := v.forPieces("dd bs=1M count=2 skip=$((at+8)) iflag=direct status=none if=/dev/vg/vol_00000") + " | cksum"
+	written := v.forPieces("dd bs=1M count=2 skip=$((at+8)) iflag=direct status=none if=/dev/vg/"+v.name+"_00000") +
+		" | cksum"
 	if got, want := mustShell(ctx, t, n3, written), mustShell(ctx, t, n1, written); got != want {
 		t.Errorf("the blocks of the writer have the checksum %s, want %s", got, want)
 	}
+	return seconds
+}
 
-	want := v.checksum(ctx, t, n1, device)
+// day0SyncFaults hands the data of a large thin volume from disk to disk, so that a block that any of their day-0
+// bitmaps has missed is lost. A full sync would exceed the time limit.
+func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, n1, n2, n3 := bringUpOvercommitted(ctx, t, l), l.Node(1), l.Node(2), l.Node(3)
+	small, v := sparseVolume{"small", 1 << 10}, sparseVolume{"vol", 1 << 20}
+	reference := c.addDiskWithFaults(ctx, t, small)
+	c.removeSparse(ctx, t, small)
+	speed.AtMost(t, "1 TiB relative to 1 GiB, with a writer and power cuts", c.addDiskWithFaults(ctx, t, v)/reference, 2)
+
+	want := v.checksum(ctx, t, n1, "/dev/vg/vol_00000")
 	for _, n := range []*vm.Node{n1, n2} {
 		// A source that joins a running sync can keep stale marks, which a scrub has to clear first.
 		c.await(ctx, t, "the removal of the disk on "+n.Name(), func() (bool, string) {
