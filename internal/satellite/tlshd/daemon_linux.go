@@ -41,9 +41,14 @@ func isLocked(dir string) bool {
 
 // Serve is the daemon, with the files that the satellite writes to its state directory dir. It returns only an error.
 func Serve(ctx context.Context, host hostio.Host, dir string, log *slog.Logger) error {
-	files := handshake.Files{Certificate: filepath.Join(dir, certificateFile), Key: filepath.Join(dir, keyFile),
-		Trust: filepath.Join(dir, trustFile)}
-	awaitTurn(ctx, host, files, log)
+	files := &handshake.Credentials{CertificatePath: filepath.Join(dir, certificateFile),
+		KeyPath: filepath.Join(dir, keyFile), TrustPath: filepath.Join(dir, trustFile)}
+	log.Info("starting as soon as the satellite has provided a certificate")
+	for ; ctx.Err() == nil; time.Sleep(pollInterval) {
+		if _, err := os.Stat(files.CertificatePath); err == nil {
+			break
+		}
+	}
 	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err == nil {
 		defer lock.Close()
@@ -52,49 +57,28 @@ func Serve(ctx context.Context, host hostio.Host, dir string, log *slog.Logger) 
 	if err != nil {
 		return fmt.Errorf("cannot lock %s in %s: %w", lockFile, dir, err)
 	}
-	return handshake.Serve(ctx, files, log)
+	return serve(ctx, host, files, log)
 }
 
 // ServeOwnCertificates is the daemon, with the user's files ca.crt, tls.crt and tls.key in dir. To the satellite, it is
 // an administrator's daemon. It returns only an error.
 func ServeOwnCertificates(ctx context.Context, host hostio.Host, dir string, log *slog.Logger) error {
-	files := handshake.Files{Certificate: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"),
-		Trust: filepath.Join(dir, "ca.crt")}
-	for _, path := range []string{files.Trust, files.Certificate, files.Key} {
-		if _, err := os.Stat(path); err != nil {
-			return fmt.Errorf("the directory needs the files ca.crt, tls.crt and tls.key: %w", err)
-		}
+	files := &handshake.Credentials{CertificatePath: filepath.Join(dir, "tls.crt"),
+		KeyPath: filepath.Join(dir, "tls.key"), TrustPath: filepath.Join(dir, "ca.crt")}
+	// A daemon that runs counts as ready, and the switch to TLS would close connections that cannot return.
+	hostName, err := os.Hostname()
+	if err == nil {
+		err = files.Check(hostName)
 	}
-	awaitTurn(ctx, host, files, log)
-	return handshake.Serve(ctx, files, log)
+	if err != nil {
+		return err
+	}
+	return serve(ctx, host, files, log)
 }
 
-// awaitTurn waits until there is a certificate and no other daemon runs.
-func awaitTurn(ctx context.Context, host hostio.Host, files handshake.Files, log *slog.Logger) {
+// serve does not give way to other daemons, because any user can pose as one. The satellite reports that there are two.
+func serve(ctx context.Context, host hostio.Host, files *handshake.Credentials, log *slog.Logger) error {
 	// They may be built in, or be loaded by another container.
 	_, _ = host.Run(ctx, hostio.Command("modprobe", "--all", "--quiet", "tls", "handshake"))
-	for logged := ""; ctx.Err() == nil; time.Sleep(pollInterval) {
-		reason := whyWait(files.Certificate)
-		if reason == "" {
-			log.Info("performing TLS handshakes", "certificate", files.Certificate)
-			return
-		}
-		if reason != logged {
-			log.Info("waiting to perform TLS handshakes", "reason", reason)
-			logged = reason
-		}
-	}
-}
-
-func whyWait(certificatePath string) string {
-	if _, err := os.Stat(certificatePath); err != nil {
-		return "the satellite has provided no certificate"
-	}
-	switch n, err := handshake.CountListeners(); {
-	case errors.Is(err, handshake.ErrNoService):
-		return err.Error()
-	case n > 0:
-		return "another tlshd is running"
-	}
-	return "" // another error must not prevent reconnects, and the satellite reports it
+	return handshake.Serve(ctx, files, log)
 }

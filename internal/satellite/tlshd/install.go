@@ -23,7 +23,8 @@ const (
 // Install writes the certificates, starts the daemon if necessary, and reports whether handshakes can work.
 func (i *Installer) Install(ctx context.Context, want link.NodeTLS) link.NodeTLSReport {
 	defer i.lock()()
-	if i.isConfiguredByAdministrator(ctx) {
+	// Ours keeps running until the other one is started, and must learn of new and revoked nodes until then.
+	if d, err := i.probe(); (err != nil || !d.IsOursRunning) && i.isConfiguredByAdministrator(ctx) {
 		return i.yield(ctx)
 	}
 	isStarting, err := i.writeFiles(ctx, want)
@@ -113,7 +114,6 @@ func (i *Installer) otherUser(ctx context.Context) string {
 // yield leaves the handshakes to the administrator's daemon.
 func (i *Installer) yield(ctx context.Context) link.NodeTLSReport {
 	d, err := i.probe()
-	// Ours keeps running until the other one is started, because the peers may still depend on its certificate.
 	if path := filepath.Join(i.dir, certificateFile); err == nil && !d.IsOursRunning && i.exists(ctx, path) {
 		if err := i.host.Remove(ctx, path); err != nil {
 			return problem(err.Error(), "Repair the satellite's state directory.")

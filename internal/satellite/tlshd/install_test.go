@@ -17,11 +17,11 @@ import (
 // host is a machine with systemd on which another tlshd is running.
 type host struct {
 	config, unitCommand, mounts, nvmeKey string
-	isNotAUnit                           bool
+	isNotAUnit, isOursRunning            bool
 }
 
-func (h host) install(t *testing.T) link.NodeTLSReport {
-	m, daemons := simhost.NewMachine("n1"), tlshd.Daemons{Listening: 1}
+func (h host) install(t *testing.T) (*simhost.Machine, link.NodeTLSReport) {
+	m, daemons := simhost.NewMachine("n1"), tlshd.Daemons{Listening: 1, IsOursRunning: h.isOursRunning}
 	for _, dir := range []string{"/run/systemd/system", "/state", "/etc", "/proc", "/sys/class/nvme/nvme0"} {
 		m.MakeDir(dir)
 	}
@@ -43,7 +43,7 @@ func (h host) install(t *testing.T) link.NodeTLSReport {
 	check(t, err)
 	der, err := ca.IssueReplication("n1", key)
 	check(t, err)
-	return installer.Install(t.Context(), link.NodeTLS{Certificate: der, Trusted: [][]byte{der}})
+	return m, installer.Install(t.Context(), link.NodeTLS{Certificate: der, Trusted: [][]byte{der}})
 }
 
 func check(t *testing.T, err error) {
@@ -67,7 +67,7 @@ func TestOnlyAnUnusedDaemonIsReplaced(t *testing.T) {
 		"NVMe":         {host: host{nvmeKey: "0a3b45c1\n"}, wantProblem: "NVMe connections"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			got := c.host.install(t)
+			_, got := c.host.install(t)
 			hasProblem := got.Problem != ""
 			if got.External != c.isExternal || hasProblem != (c.wantProblem != "") ||
 				!strings.Contains(got.Problem, c.wantProblem) {
@@ -75,4 +75,14 @@ func TestOnlyAnUnusedDaemonIsReplaced(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRunningDaemonKeepsGettingTheTrustedCertificates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, got := host{config: "[authenticate]\nkeyrings=.nvme\n", isOursRunning: true}.install(t)
+		trust, err := m.ReadFile(t.Context(), "/state/tlshd-trust.pem")
+		if err != nil || len(trust) == 0 || got != (link.NodeTLSReport{}) {
+			t.Errorf("report = %+v, trust = %q, error = %v", got, trust, err)
+		}
+	})
 }

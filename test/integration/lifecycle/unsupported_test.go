@@ -192,6 +192,9 @@ func TestTLSExcludesOtherTransports(t *testing.T) {
 			"plain TCP")
 		spawnData(c, "three")
 		c.ExpectRejected("PUT", dataPath, setting("DrbdOptions/Net/load-balance-paths", "yes"), "plain TCP")
+		c.ExpectRejected("PUT", "/v1/resource-groups/two", setting("DrbdOptions/Net/shared-secret", "common"),
+			"connect different resources")
+		c.Must("PUT", dataPath, setting("DrbdOptions/Net/shared-secret", "own"))
 		c.ExpectRejected("PUT", "/v1/node-connections/n1/n2",
 			setting("DrbdOptions/Net/transport", "rdma"), "plain TCP")
 	})

@@ -36,10 +36,6 @@ func tlsImpostors(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, l.AddTLSDaemon(ctx))
 	c := bringUpReplicated(ctx, t, l)
 	one, two, three := l.Node(1), l.Node(2), l.Node(3)
-	for _, n := range l.Nodes()[:2] {
-		_, err := n.Daemon(ctx, "tlshd", nil, "/usr/local/bin/"+vm.BinarySatellite, "tlshd")
-		noError(t, err)
-	}
 	c.runCLI(ctx, t, "controller", "set-property", keyTLS, "yes")
 	c.await(ctx, t, "a certificate on n3", func() (bool, string) {
 		out := mustShell(ctx, t, three, "ls /var/lib/holdfast-satellite")
@@ -55,6 +51,11 @@ func tlsImpostors(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, one.KillDaemon(ctx, vm.BinaryController))
 	for _, n := range l.Nodes() {
 		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
+	}
+	for _, n := range l.Nodes()[:2] {
+		_, err := n.Daemon(ctx, "tlshd", nil, "/usr/local/bin/"+vm.BinarySatellite, "tlshd")
+		noError(t, err)
+		mustShell(ctx, t, n, "timeout 60 sh -c 'until grep -qs ready /var/log/lab/tlshd.log; do sleep 0.2; done'")
 	}
 	shellOnAll(ctx, t, l, "drbdadm disconnect vol; drbdadm net-options --tls=yes vol; drbdadm connect vol")
 	c.awaitTLS(ctx, t, "vol", true)

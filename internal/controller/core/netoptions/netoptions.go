@@ -127,7 +127,8 @@ func propLevels(w *model.World, group, definition, a, b string) []prop.Level {
 		s.ResourceGroup = prop.Level{Name: describe.GroupName(g.Name), Props: g.Props}
 	}
 	if d, ok := w.Definitions.Get(definition); ok {
-		s.ResourceDefinition = prop.Level{Name: describe.DefinitionName(d.Name), Props: d.Props}
+		s.ResourceDefinition = prop.Level{Class: prop.ResourceDefinition, Name: describe.DefinitionName(d.Name),
+			Props: d.Props}
 	}
 	if c, ok := w.NodeConns.Get(a, b); ok {
 		s.NodeConnection = prop.Level{
@@ -137,6 +138,7 @@ func propLevels(w *model.World, group, definition, a, b string) []prop.Level {
 	}
 	if c, ok := w.ResourceConns.Get(definition, a, b); ok {
 		s.ResourceConnection = prop.Level{
+			Class: prop.ResourceConnection,
 			Name:  fmt.Sprintf("the resource connection of '%s' and '%s'", c.A, c.B),
 			Props: c.Props,
 		}

@@ -112,6 +112,11 @@ func tlsConflict(levels []prop.Level) string {
 	if value, _ := prop.Get(keyTLS, levels...); !prop.IsTrue(value) {
 		return ""
 	}
+	// A certificate identifies a node. Only the secret tells its resources apart.
+	secret, isSet := prop.Resolve(namespace+"shared-secret", levels...)
+	if isSet && secret.Class != prop.ResourceDefinition && secret.Class != prop.ResourceConnection {
+		return "the shared-secret of " + secret.Name + " would let an attacker connect different resources"
+	}
 	net := drbd.NetOptions{}
 	for _, name := range []string{"transport", "load-balance-paths"} {
 		net[name], _ = prop.Get(namespace+name, levels...)

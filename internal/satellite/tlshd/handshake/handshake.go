@@ -9,18 +9,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net"
-	"os"
 )
-
-// Files are the paths of a node's credentials in PEM format. They are read for each handshake, so that a change needs
-// no restart.
-type Files struct {
-	Certificate, Key string
-	// Trust has the CAs, or the certificates of the peers themselves.
-	Trust string
-}
 
 // request is what the kernel asks for.
 type request struct {
@@ -31,11 +21,11 @@ type request struct {
 
 // shake performs a handshake, and returns the keys with which the connection continues. It reads no byte that follows
 // the handshake.
-func shake(conn net.Conn, r request, files Files) (sessionKeys, error) {
+func shake(conn net.Conn, r request, credentials *Credentials) (sessionKeys, error) {
 	if r.peerName == "" {
 		return sessionKeys{}, errors.New("the kernel has not named the peer")
 	}
-	config, err := files.config(r.peerName)
+	config, err := credentials.config(r.peerName)
 	if err != nil {
 		return sessionKeys{}, err
 	}
@@ -52,18 +42,10 @@ func shake(conn net.Conn, r request, files Files) (sessionKeys, error) {
 	return secrets.keys(session.ConnectionState().CipherSuite, r.isServer)
 }
 
-func (f Files) config(peerName string) (*tls.Config, error) {
-	own, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
+func (c *Credentials) config(peerName string) (*tls.Config, error) {
+	own, roots, err := c.load()
 	if err != nil {
-		return nil, fmt.Errorf("cannot load the certificate %s: %w", f.Certificate, err)
-	}
-	trust, err := os.ReadFile(f.Trust)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the trusted certificates: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(trust) {
-		return nil, fmt.Errorf("%s has no certificate", f.Trust)
+		return nil, err
 	}
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS13,

@@ -31,14 +31,15 @@ func check(t *testing.T, err error) {
 // cluster has the certificates of one CA, by host name. n1 trusts n2 and n3, but "revoked" is an old one of n2.
 type cluster struct {
 	certificates map[string]tls.Certificate
-	n1           Files
+	n1           *Credentials
 }
 
 func newCluster(t *testing.T) cluster {
 	ca, err := pki.NewAuthority(time.Now())
 	check(t, err)
 	c := cluster{certificates: map[string]tls.Certificate{}}
-	for name, host := range map[string]string{"n1": "n1", "n2": "n2", "n3": "n3", "revoked": "n2"} {
+	hosts := map[string]string{"n1": "n1", "n2": "n2", "n3": "n3", "revoked": "n2", "address": "10.0.0.5"}
+	for name, host := range hosts {
 		key, err := pki.NewKey()
 		check(t, err)
 		public, err := x509.MarshalPKIXPublicKey(key.Public())
@@ -49,8 +50,8 @@ func newCluster(t *testing.T) cluster {
 	}
 	key, err := x509.MarshalPKCS8PrivateKey(c.certificates["n1"].PrivateKey)
 	check(t, err)
-	c.n1 = Files{Key: writePEM(t, "PRIVATE KEY", key), Certificate: writePEM(t, "CERTIFICATE", c.der("n1")),
-		Trust: writePEM(t, "CERTIFICATE", c.der("n1"), c.der("n2"), c.der("n3"))}
+	c.n1 = &Credentials{KeyPath: writePEM(t, "PRIVATE KEY", key), CertificatePath: writePEM(t, "CERTIFICATE", c.der("n1")),
+		TrustPath: writePEM(t, "CERTIFICATE", c.der("n1"), c.der("n2"), c.der("n3"))}
 	return c
 }
 
@@ -191,9 +192,11 @@ func TestClientWithoutACertificateIsRejected(t *testing.T) {
 // system's CAs without a pool.
 func TestMissingInputsFailClosed(t *testing.T) {
 	c := newCluster(t)
-	withTrust := func(path string) Files { return Files{Certificate: c.n1.Certificate, Key: c.n1.Key, Trust: path} }
+	withTrust := func(path string) *Credentials {
+		return &Credentials{CertificatePath: c.n1.CertificatePath, KeyPath: c.n1.KeyPath, TrustPath: path}
+	}
 	for name, input := range map[string]struct {
-		files    Files
+		files    *Credentials
 		peerName string
 	}{
 		"no name":     {c.n1, ""},
@@ -205,5 +208,32 @@ func TestMissingInputsFailClosed(t *testing.T) {
 		if err == nil || errors.Is(err, io.EOF) {
 			t.Errorf("%s: error = %v", name, err)
 		}
+	}
+}
+
+func TestChangedTrustAppliesToTheNextHandshake(t *testing.T) {
+	c := newCluster(t)
+	accepts := func(name, host string) bool {
+		conn, _ := startPeer(t, &tls.Config{Certificates: []tls.Certificate{c.certificates[name]}}, true)
+		_, err := shake(conn, request{isServer: true, peerName: host}, c.n1)
+		return err == nil
+	}
+	if !accepts("n2", "n2") {
+		t.Fatal("n2 is rejected")
+	}
+	check(t, os.Rename(writePEM(t, "CERTIFICATE", c.der("address")), c.n1.TrustPath))
+	if accepts("n2", "n2") {
+		t.Error("n2 is still accepted")
+	}
+	if !accepts("address", "10.0.0.5") {
+		t.Error("a new node whose host name looks like an address is rejected")
+	}
+}
+
+func TestOwnCertificateMustHaveTheHostName(t *testing.T) {
+	own := newCluster(t).n1
+	check(t, own.Check("N1"))
+	if err := own.Check("n1.example.com"); err == nil || !strings.Contains(err.Error(), "valid for n1,") {
+		t.Errorf("error = %v", err)
 	}
 }

@@ -37,6 +37,9 @@ const (
 	handshakeTimeout = time.Minute
 	// rejoinInterval bounds how long a reload of the kernel module, which ends the membership, goes unnoticed.
 	rejoinInterval = 10 * time.Second
+	// announcementBufferBytes holds the requests of a node whose thousands of connections return at once. The kernel
+	// fails a request that it cannot announce, and DRBD then gives up the connection.
+	announcementBufferBytes = 32 << 20
 )
 
 // ErrNoService means that the kernel cannot ask for handshakes.
@@ -65,43 +68,64 @@ func findService(c *genetlink.Conn) (service, error) {
 // daemon has two netlink sockets, so that announcements do not mix with responses.
 type daemon struct {
 	announcements, calls *genetlink.Conn
-	files                Files
+	credentials          *Credentials
 	log                  *slog.Logger
 }
 
 // Serve performs the handshakes of this network namespace until ctx ends or netlink fails. It needs CAP_NET_ADMIN.
-func Serve(ctx context.Context, files Files, log *slog.Logger) (err error) {
-	d := daemon{files: files, log: log}
+func Serve(ctx context.Context, credentials *Credentials, log *slog.Logger) (err error) {
+	d := daemon{credentials: credentials, log: log}
 	for _, conn := range []**genetlink.Conn{&d.announcements, &d.calls} {
 		if *conn, err = genetlink.Dial(nil); err != nil {
 			return fmt.Errorf("cannot open a netlink socket: %w", err)
 		}
 		defer (*conn).Close()
 	}
-	for ctx.Err() == nil {
-		if err := d.acceptAll(); err != nil && !errors.Is(err, ErrNoService) {
+	// Without that option, a socket that has overflowed drops all messages until it is empty.
+	err = errors.Join(d.announcements.SetOption(netlink.NoENOBUFS, true),
+		d.announcements.SetReadBuffer(announcementBufferBytes))
+	if err != nil {
+		return fmt.Errorf("cannot configure a netlink socket: %w", err)
+	}
+	announced, failed := make(chan struct{}, 1), make(chan error, 1)
+	go func() { failed <- d.receiveAnnouncements(announced) }()
+	for logged := ""; ; {
+		state := "ready for handshakes"
+		if err := d.acceptAll(); errors.Is(err, ErrNoService) {
+			state = "waiting, because " + err.Error()
+		} else if err != nil {
 			return err
 		}
-		if err := d.awaitAnnouncement(); err != nil {
+		if state != logged {
+			log.Info(state, "certificate", credentials.CertificatePath)
+			logged = state
+		}
+		select {
+		case <-announced:
+		case <-time.After(rejoinInterval):
+		case err := <-failed:
 			return fmt.Errorf("cannot wait for the kernel's requests: %w", err)
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
-	return ctx.Err()
 }
 
-// awaitAnnouncement ignores the content, because acceptAll also finds the requests whose announcement was lost.
-func (d daemon) awaitAnnouncement() error {
-	if err := d.announcements.SetReadDeadline(time.Now().Add(rejoinInterval)); err != nil {
-		return err
+// receiveAnnouncements keeps the socket empty. An announcement says only that there is a request.
+func (d daemon) receiveAnnouncements(announced chan<- struct{}) error {
+	for {
+		if _, _, err := d.announcements.Receive(); err != nil {
+			return err
+		}
+		select {
+		case announced <- struct{}{}:
+		default:
+		}
 	}
-	_, _, err := d.announcements.Receive()
-	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, unix.ENOBUFS) {
-		return nil
-	}
-	return err
 }
 
-// acceptAll starts the handshakes of all waiting requests.
+// acceptAll starts the handshakes of all waiting requests. It sets no limit, because the kernel lets only a few wait,
+// and DRBD spins until there is room.
 func (d daemon) acceptAll() error {
 	s, err := findService(d.calls)
 	if err != nil {
@@ -133,14 +157,10 @@ func (d daemon) handle(s service, accepted []byte) {
 		d.log.Error("the kernel's request has no socket", "error", err)
 		return
 	}
-	defer unix.Close(fd)
-	socket := kernelSocket{fd: fd, deadline: time.Now().Add(handshakeTimeout)}
-	var keys sessionKeys
+	socket := kernelSocket{File: os.NewFile(uintptr(fd), "socket"), fd: fd}
+	defer socket.Close()
 	if err == nil {
-		keys, err = shake(socket, r, d.files)
-	}
-	if err == nil {
-		err = socket.encrypt(keys)
+		err = d.secure(socket, r)
 	}
 	if err != nil {
 		d.log.Warn("the TLS handshake has failed", "peer", r.peerName, "error", err)
@@ -150,6 +170,17 @@ func (d daemon) handle(s service, accepted []byte) {
 	if _, err := d.call(s, commandDone, netlink.Acknowledge, result); err != nil {
 		d.log.Info("the kernel no longer waits for the handshake", "peer", r.peerName, "error", err)
 	}
+}
+
+func (d daemon) secure(socket kernelSocket, r request) error {
+	if err := socket.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return err
+	}
+	keys, err := shake(socket, r, d.credentials)
+	if err != nil {
+		return err
+	}
+	return socket.encrypt(keys)
 }
 
 // decodeRequest returns the socket even if the request cannot be served, or -1.

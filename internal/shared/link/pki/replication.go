@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
+	"net"
 	"regexp"
 	"time"
 )
@@ -33,6 +34,9 @@ func (a Authority) IssueReplication(host string, publicKey []byte) ([]byte, erro
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		NotBefore:             time.Unix(1, 0),
 		NotAfter:              a.cert.NotAfter,
+	}
+	if ip := net.ParseIP(host); ip != nil { // such a name is compared only with addresses
+		tmpl.IPAddresses = []net.IP{ip}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, a.cert, public, a.key)
 	if err != nil {
