@@ -63,7 +63,7 @@ func tlsImpostors(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, two, "drbdadm disconnect vol")
 	const state = "/var/lib/holdfast-satellite/"
 	ofThree := mustShell(ctx, t, three, "cat "+state+"tlshd-key.pem "+state+"tlshd-certificate.pem")
-	mustShell(ctx, t, two, "cat >/root/n3.pem <<'END'\n"+ofThree+"END")
+	mustShell(ctx, t, two, "cat >/root/n3.pem <<'END'\n"+ofThree+"\nEND")
 	for _, attempt := range []struct {
 		name, options string
 		isAccepted    bool
