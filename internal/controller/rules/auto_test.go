@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
@@ -119,9 +120,15 @@ func TestEvict(t *testing.T) {
 	c.expect("n0=disk, n1=disk")
 	c.now = c.now.Add(2 * time.Minute)
 	c.runMaintenance()
+	c.expect("n0=disk inactive, n1=disk, n2=diskless DISK_ADD_REQUESTED")
+	c.settle()
 	c.expect("n0=disk inactive, n1=disk, n2=disk")
 	c.runMaintenance()
 	c.expect("n0=disk inactive, n1=disk, n2=disk")
+	c.amendReport("n1", func(st *model.ResourceStatus) {
+		synced := []link.DRBDPeerVolume{{Disk: "UpToDate"}}
+		st.DRBD = &link.DRBDReport{Links: []link.DRBDLink{{Peer: "n2", State: "Connected", Volumes: synced}}}
+	})
 	c.setOnline("n0", true)
 	c.do(func(tx *model.Tx) error { n, _ := tx.Nodes.Get("n0"); redundancy.Restore(tx, n); return nil })
 	c.expect("n0=disk, n1=disk, n2=disk")

@@ -29,7 +29,7 @@ func TestWaitingDiskKeepsCreateGrant(t *testing.T) {
 	if r := c.replica("n1"); r.Toggle != model.ToggleAddRequested || r.Volumes[0].Created {
 		t.Fatalf("before the peers know about the disk, the replica is %+v", r)
 	}
-	c.report("n0", "UpToDate")
+	c.reportUntilAdding("n1")
 	r := c.replica("n1")
 	if instruction := desired.Resource(c.w, r); r.Toggle != model.ToggleAdding || !instruction.Volumes[0].Create {
 		t.Errorf("the grant to create the disk is missing: %+v, instruction %+v", r, instruction.Volumes)
@@ -40,9 +40,7 @@ func TestWaitingDiskKeepsCreateGrant(t *testing.T) {
 // to create the metadata.
 func TestSkippedDiskKeepsCreateGrant(t *testing.T) {
 	c := newCluster(t, 2, 2)
-	c.add("n0", model.Diskful)
-	c.settle()
-	c.add("n1", model.Diskful)
+	c.addDisks("n0", "n1")
 	c.do(func(tx *model.Tx) error {
 		r, _ := tx.Resources.Get("d", "n1")
 		replica.SetProp(tx, r, replica.KeySkipDisk, "True")

@@ -11,7 +11,7 @@ import (
 // hideDisksFromAllNodes calls hideDiskFromAllNodes for every replica whose disk is new.
 func hideDisksFromAllNodes(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
-		if isNewDiskInProgress(r) {
+		if isNewDiskInProgress(r) && !membership.IsCancelingHiddenDisk(r) {
 			hideDiskFromAllNodes(tx, r)
 		}
 	}
@@ -50,9 +50,9 @@ func hideDiskFromAllNodes(tx *model.Tx, r *model.Resource) {
 }
 
 // endangersQuorum reports whether a node with data has no quorum, or would lose it if the vote of r's empty
-// disk counted now.
+// disk counted now. For a sole disk, that includes the quorum that it is going to get.
 func endangersQuorum(w *model.World, r *model.Resource) bool {
-	if replica.AwaitedThirdVote(w, r) != "" {
+	if from, _ := replica.AwaitedConnection(w, r); from != "" {
 		return true
 	}
 	return len(replica.NodesWithoutQuorum(w, r.Definition, r.Node))+len(replica.NodesLosingQuorum(w, r)) > 0

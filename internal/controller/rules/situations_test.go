@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -23,6 +24,7 @@ func TestSituations(t *testing.T) {
 		{"A disk fails and an offline node returns", diskFailsWhileOffline},
 		{"The only replica with the latest data is deleted", onlyCurrentReplicaDeleted},
 		{"An empty disk is added while a node has no quorum", emptyDiskWithoutQuorum},
+		{"A sole disk gets two more", soleDiskGetsTwoMore},
 	}
 	text, err := os.ReadFile("../../../docs/design/replication.md")
 	if err != nil {
@@ -138,4 +140,33 @@ func emptyDiskWithoutQuorum(t *testing.T) {
 	}
 	reportQuorum(true, true)
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADDING")
+}
+
+func soleDiskGetsTwoMore(t *testing.T) {
+	const waiting = "n0=disk, n1=diskless DISK_ADD_REQUESTED, n2=diskless DISK_ADD_REQUESTED"
+	c := newCluster(t, 3, 3)
+	expect := func(quorum string, countsDisks bool) {
+		t.Helper()
+		c.expect(waiting)
+		got, counts := c.prop(replica.KeyQuorum), c.countsDiskVote("n0", "n1")
+		if got != quorum || counts != countsDisks {
+			t.Fatalf("quorum is %s, and n0 counts the new disk: %v", got, counts)
+		}
+	}
+	c.add("n0", model.Diskful)
+	c.settle()
+	c.addDisks("n1", "n2")
+	expect("off", false)
+	c.reportLink("n0", "n1", "Connected")
+	expect("off", false)
+	c.report("n0", "UpToDate")
+	expect("off", true)
+	c.report("n0", "UpToDate")
+	c.report("n1", "")
+	c.report("n2", "")
+	expect("majority", true)
+	c.report("n0", "UpToDate")
+	if got := c.replica("n1").Toggle; got != model.ToggleAdding {
+		t.Errorf("the disk is not being created: %s", c.summary())
+	}
 }

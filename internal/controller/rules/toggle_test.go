@@ -44,13 +44,12 @@ func TestToggleToDiskful(t *testing.T) {
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
 	c.must(c.addDisk("n1", ""))
-	c.expect("n0=disk, n1=diskless DISK_ADD_REQUESTED")
+	c.expect("n0=disk, n1=diskless DISK_ADD_REQUESTED, n2=tiebreaker")
 	c.report("n1", "UpToDate")
-	c.expect("n0=disk, n1=diskless DISK_ADD_REQUESTED")
-	c.report("n0", "UpToDate")
-	c.expect("n0=disk, n1=diskless DISK_ADDING")
+	c.expect("n0=disk, n1=diskless DISK_ADD_REQUESTED, n2=tiebreaker")
+	c.reportUntilAdding("n1")
 	c.report("n1", "Diskless")
-	c.expect("n0=disk, n1=diskless DISK_ADDING")
+	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=tiebreaker")
 	c.report("n1", "Inconsistent")
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 	if r := c.replica("n1"); r.Props[replica.KeyDiskfulBy] != replica.ByUser || r.Volumes[0].Pool != "pool" {
@@ -83,7 +82,7 @@ func TestToggleAbort(t *testing.T) {
 	c.settle()
 	c.expect("n0=disk, n1=diskless")
 	c.must(c.addDisk("n1", ""))
-	c.report("n0", "UpToDate")
+	c.reportUntilAdding("n1")
 	c.must(c.removeDisk("n1"))
 	c.expect("n0=disk, n1=diskless DISK_REMOVING")
 	c.must(c.addDisk("n1", ""))
@@ -397,7 +396,7 @@ func TestSkipDiskPendingRemoval(t *testing.T) {
 
 // The storage that an inactive replica reports is not a disk that DRBD has attached.
 func TestInactiveReplicaGetsItsDiskLater(t *testing.T) {
-	c := newCluster(t, 3, 2)
+	c := newCluster(t, 2, 2)
 	setInactive := func(node string, value bool) {
 		c.do(func(tx *model.Tx) error {
 			next := *c.replica(node)
@@ -410,8 +409,7 @@ func TestInactiveReplicaGetsItsDiskLater(t *testing.T) {
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
 	c.must(c.addDisk("n1", ""))
-	c.report("n0", "UpToDate")
-	c.expect("n0=disk, n1=diskless DISK_ADDING")
+	c.reportUntilAdding("n1")
 	setInactive("n1", true)
 	c.report("n1", "Created")
 	if got := c.replica("n1").Toggle; got != model.ToggleAdding {
@@ -485,8 +483,7 @@ func TestSkipDiskThatIsBeingAdded(t *testing.T) {
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
 	c.must(c.addDisk("n1", ""))
-	c.report("n0", "UpToDate")
-	c.expect("n0=disk, n1=diskless DISK_ADDING")
+	c.reportUntilAdding("n1")
 	c.report("n1", "Failed")
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
 		t.Error("SkipDisk is not set for a failed disk")

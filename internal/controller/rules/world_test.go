@@ -203,7 +203,7 @@ func (c *cluster) report(node, disk string) {
 		Fingerprint: instruction.Fingerprint,
 		Progress:    model.ProgressReady,
 		InUse:       &no,
-		DRBD:        &link.DRBDReport{},
+		DRBD:        &link.DRBDReport{Links: c.linksForNewDisks(node)},
 	}
 	if instruction.DRBD != nil {
 		st.DRBD.Forgotten = instruction.DRBD.Forget
@@ -233,6 +233,20 @@ func (c *cluster) report(node, disk string) {
 	c.do(func(tx *model.Tx) error { tx.SetResourceStatus(st); return nil })
 }
 
+// linksForNewDisks returns the connections of a node while new disks beside a sole disk wait for them.
+func (c *cluster) linksForNewDisks(node string) (links []link.DRBDLink) {
+	rs := replica.Replicas(c.w, "d")
+	if !slices.ContainsFunc(rs, func(r *model.Resource) bool { return replica.IsSecondDiskVote(c.w, r) }) {
+		return nil
+	}
+	for _, peer := range rs {
+		if peer.Node != node && c.w.Online(peer.Node) {
+			links = append(links, link.DRBDLink{Peer: peer.Node, State: "Connected"})
+		}
+	}
+	return links
+}
+
 // settle lets all satellites report until nothing changes anymore.
 func (c *cluster) settle() {
 	c.t.Helper()
@@ -246,6 +260,22 @@ func (c *cluster) settle() {
 		}
 	}
 	c.t.Fatalf("the cluster does not settle: %s", c.summary())
+}
+
+// reportUntilAdding lets the peers of a node report until it may create its requested disk.
+func (c *cluster) reportUntilAdding(node string) {
+	c.t.Helper()
+	for range 12 {
+		for r := range c.w.Resources.Under("d") {
+			if r.Node != node {
+				c.report(r.Node, "UpToDate")
+			}
+		}
+		if c.replica(node).Toggle == model.ToggleAdding {
+			return
+		}
+	}
+	c.t.Fatalf("the disk is not being created: %s", c.summary())
 }
 
 // instructionDigest returns a summary of the instructions of all satellites.

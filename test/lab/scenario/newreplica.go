@@ -114,3 +114,27 @@ func replicasAddedUnderQuorum(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.verifyLoad(ctx, t, n, "vol")
 	}
 }
+
+// soleDiskGetsPeers adds two replicas to a single disk during writes. Quorum is turned on while they have no disks yet,
+// which must not interrupt the writes.
+func soleDiskGetsPeers(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "100M")
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
+	c.awaitDisks(ctx, t, "vol", upToDate, "", "")
+	c.awaitListed(ctx, t, "vol", 1)
+	c.runCLI(ctx, t, "resource-definition", "drbd-options", "--on-no-quorum", "io-error", "vol")
+	c.startLoad(ctx, t, l.Node(1), "vol")
+	c.runCLI(ctx, t, "resource", "create", "n2", "n3", "vol", "--storage-pool", pool)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	c.awaitWrites(ctx, t, l.Node(1))
+	c.stopLoad(ctx, t, l.Node(1))
+	if out := mustShell(ctx, t, l.Node(1), "dmesg | grep 'quorum( yes -> no )' || true"); out != "" {
+		t.Errorf("quorum was lost while replicas were added:\n%s", out)
+	}
+	for _, n := range l.Nodes() {
+		mustShell(ctx, t, n, "drbdsetup show vol | grep 'quorum.*majority'")
+		c.verifyLoad(ctx, t, n, "vol")
+	}
+}

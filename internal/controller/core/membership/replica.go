@@ -88,7 +88,12 @@ func IsDisklessForAllPeers(r *model.Resource) bool {
 	if r.Toggle == model.ToggleNone {
 		return r.Diskless != model.Diskful
 	}
-	return r.Toggle == model.ToggleAddRequested && !IsDiskVisible(r)
+	return IsCancelingHiddenDisk(r) || (r.Toggle == model.ToggleAddRequested && !IsDiskVisible(r))
+}
+
+// IsCancelingHiddenDisk reports whether r is removing a disk that no peer has ever counted, and that has no data.
+func IsCancelingHiddenDisk(r *model.Resource) bool {
+	return r.Toggle == model.ToggleRemoving && !IsDiskVisible(r)
 }
 
 // IsDisklessForPeer reports whether the given peer sees r as diskless.

@@ -98,15 +98,23 @@ func AdviceToResume(w *model.World, lone *model.Resource) string {
 
 // DecideQuorum is drbd.DecideQuorum, except that quorum is on if an active disk would otherwise be usable before it has
 // been compared with a lone disk. If quorum is already off and the lone disk is active, the satellite sees to that, so
-// quorum can stay off until the disks have connected.
+// quorum can stay off until the disks have connected. Beside a sole disk, quorum starts before new disks are created.
 func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 	decision, isOn := drbd.DecideQuorum(in), in.Current == drbd.QuorumMajority
 	if in.SetBy == drbd.QuorumByUser {
 		return decision
 	}
+	if sole := soleDisk(w, in.Resource); sole != nil && decision.Value == drbd.QuorumOff {
+		if planned := plannedQuorum(w, in); planned.Value == drbd.QuorumMajority {
+			if isReadyForQuorum(w, sole, isOn) {
+				return planned
+			}
+			decision.Reason = fmt.Sprintf("Quorum of resource '%s' is off until enough new replicas for a majority "+
+				"have connected to node '%s'.", in.Resource, sole.Node)
+		}
+	}
 	if decision.Value != drbd.QuorumOff {
-		arePeersMissing := in.Current == drbd.QuorumOff && wouldBeOutvoted(w, in.Resource)
-		if (!isOn && isRunningAlone(w, in.Resource)) || arePeersMissing {
+		if !isOn && isRunningAlone(w, in.Resource) {
 			return drbd.QuorumDecision{Value: drbd.QuorumOff, Changed: in.Current != drbd.QuorumOff,
 				Reason: "Quorum of resource '" + in.Resource + "' stays off until a second disk has connected."}
 		}
@@ -136,30 +144,6 @@ func isRunningAlone(w *model.World, definition string) bool {
 	return !slices.ContainsFunc(Replicas(w, definition), func(r *model.Resource) bool {
 		return HasActiveDisk(r) && IsConnected(w, definition, lone[0].Node, r.Node)
 	})
-}
-
-// wouldBeOutvoted reports whether at least half of the disks are new, and not connected to one with data. A firewall or
-// a failing TLS handshake can keep it that way, and quorum would then stop the I/O.
-func wouldBeOutvoted(w *model.World, definition string) bool {
-	d, _ := w.Definitions.Get(definition)
-	if !slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Initialized }) {
-		return false
-	}
-	disks := slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool { return !NeedsMetadata(r) })
-	isEmpty := func(r *model.Resource) bool {
-		return len(r.Volumes) > 0 && r.Volumes[0].Start == string(drbd.StartFull) && !WasUpToDate(w, r)
-	}
-	missing := 0
-	for _, r := range disks {
-		if r.Inactive {
-			return false
-		}
-		fills := func(o *model.Resource) bool { return !isEmpty(o) && IsConnected(w, definition, o.Node, r.Node) }
-		if isEmpty(r) && !slices.ContainsFunc(disks, fills) {
-			missing++
-		}
-	}
-	return missing > 0 && 2*missing >= len(disks)
 }
 
 // isMinorityLeft reports whether a disk is inactive, another one is offline, and none is known to have quorum. The

@@ -15,7 +15,8 @@ func Members(w *model.World, definition string) []drbd.Member {
 			InUse: IsInUse(w, r), Online: w.Online(r.Node), Client: r.DRBD != nil && r.DRBD.Client}
 		switch {
 		case IsRemovingDisk(r):
-			m.Diskless, m.RemovingDisk, m.Tiebreaker = true, true, r.ToggleTo == model.Tiebreaker
+			m.Diskless, m.Tiebreaker = true, r.ToggleTo == model.Tiebreaker
+			m.RemovingDisk = !membership.IsCancelingHiddenDisk(r)
 		case r.Diskless != model.Diskful:
 			// A replica that is getting a disk is an ordinary diskless voter until the disk is added.
 			m.Diskless, m.Tiebreaker = true, r.Diskless == model.Tiebreaker && r.Toggle == model.ToggleNone

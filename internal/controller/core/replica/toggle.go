@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -57,7 +58,7 @@ func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Dis
 	next := cloneWithVolumes(r)
 	next.Stack, next.Toggle, next.ToggleTo = stack, model.ToggleAddRequested, model.Diskful
 	next.Diskless = model.DRBDDiskless
-	next.MayHaveFormerDisk = r.MayHaveFormerDisk || r.Toggle == model.ToggleRemoving
+	next.MayHaveFormerDisk = r.MayHaveFormerDisk || (r.Toggle == model.ToggleRemoving && membership.IsDiskVisible(r))
 	next.Props = WithProp(next.Props, KeyDiskfulBy, disk.By)
 	next.Props = WithProp(next.Props, KeyMigrateFrom, disk.MigrateFrom)
 	if disk.Pool != "" {

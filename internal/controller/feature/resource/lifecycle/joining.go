@@ -20,7 +20,7 @@ func Joining() operation.Workflow {
 
 // MayJoin reports whether a new diskful replica no longer has to wait for any node.
 func MayJoin(w *model.World, r *model.Resource) bool {
-	if !membership.IsDiskVisible(r) {
+	if !membership.IsDiskVisible(r) || replica.NodeWithoutQuorumSetting(w, r) != "" {
 		return false
 	}
 	unaware, withoutQuorum := replica.BlockingNodes(w, r)

@@ -11,6 +11,8 @@ import (
 // howToCancel tells the user that the change can be undone in every phase.
 const howToCancel = "The change can be canceled with 'resource toggle-disk'."
 
+const howToConnect = "Start the nodes, or repair the connection with the help of 'holdfast doctor'. " + howToCancel
+
 func toggleWaits(w *model.World, d *model.Definition) []operation.Wait {
 	var out []operation.Wait
 	for _, r := range replica.Replicas(w, d.Name) {
@@ -29,6 +31,13 @@ func toggleWait(w *model.World, r *model.Resource) operation.Wait {
 		if missing, reason, _ := DescribeBlockers(w, r); missing != "" {
 			return operation.Wait{Missing: "the disk " + missing, Reason: reason, Correction: howToCancel}
 		}
+		if from, to := replica.AwaitedConnection(w, r); from != "" && !membership.IsDiskVisible(r) {
+			return operation.Wait{
+				Missing:    "the disk is waiting until node '" + to + "' is connected to node '" + from + "'",
+				Reason:     "the I/O of the only disk must not depend on votes that are not present",
+				Correction: howToConnect,
+			}
+		}
 		if atRisk := replica.NodesLosingQuorum(w, r); len(atRisk) > 0 && !membership.IsDiskVisible(r) {
 			return operation.Wait{
 				Missing:    "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
@@ -36,11 +45,12 @@ func toggleWait(w *model.World, r *model.Resource) operation.Wait {
 				Correction: howToCancel,
 			}
 		}
-		if node := replica.AwaitedThirdVote(w, r); node != "" && !membership.IsDiskVisible(r) {
+		if node := replica.NodeWithoutQuorumSetting(w, r); node != "" {
 			return operation.Wait{
-				Missing:    "the disk is waiting until the replica on node '" + node + "' is connected",
-				Reason:     "without a third vote, a failure of the new disk would cause a loss of quorum",
-				Correction: howToCancel,
+				Missing: "the disk is waiting until node '" + node + "' uses quorum",
+				Reason: "that node must be online and connected to a majority of the disks; " +
+					"without quorum there, both sides of a partition could write",
+				Correction: howToConnect,
 			}
 		}
 		return operation.Wait{Missing: "the disk is about to be created", Correction: howToCancel}
