@@ -80,6 +80,7 @@ func All() []Scenario {
 		{Name: "replicated/sole-disk-gets-peers", Modules: drbd, Binaries: true, Run: soleDiskGetsPeers},
 		{Name: "replicated/replacements-while-offline", Nodes: 4, Modules: drbd, Binaries: true,
 			Run: replacementsWhileOffline},
+		{Name: "replicated/stays-outdated", Modules: drbd, Binaries: true, Run: staysOutdated},
 		{Name: "replicated/failed-disk", Modules: drbd, Binaries: true, Run: failedDisk},
 		{Name: "replicated/dead-idle-disk", Modules: drbd, Binaries: true, Run: deadIdleDisk},
 		{Name: "replicated/power-cut-during-resync", Modules: drbd, Binaries: true, Run: powerCutDuringResync},

@@ -16,10 +16,11 @@ const diskNegotiating = "Negotiating"
 // volume size; its exchange gets bitmapBaseTimeout plus one second per MiB, up to maxStallTimeout. A resync
 // makes progress several times per second, no matter how slow it is.
 const (
-	negotiationTimeout = 5 * time.Second
-	bitmapBaseTimeout  = 30 * time.Second
-	maxStallTimeout    = 5 * time.Minute
-	resyncStallTimeout = time.Minute
+	negotiationTimeout   = 5 * time.Second
+	bitmapBaseTimeout    = 30 * time.Second
+	maxStallTimeout      = 5 * time.Minute
+	resyncStallTimeout   = time.Minute
+	skippedResyncTimeout = 10 * time.Second
 )
 
 // suspendedStall is the Stall of a resource whose I/O is suspended because it has no data or no quorum.
@@ -35,7 +36,7 @@ const localDisk = -1
 type Stall struct {
 	Volume int
 	// Peer is the node ID of the peer with which the bitmap exchange or the resync has stalled. It is
-	// localDisk for a disk that is stuck in Negotiating.
+	// localDisk for a disk that is stuck in Negotiating or Outdated.
 	Peer int
 	// RemainingKiB is the amount of data that a stalled resync still has to receive, unchanged for the
 	// duration of the stall. It is 0 for other stalls.
@@ -44,6 +45,8 @@ type Stall struct {
 	IsReconciliation bool
 	// IsSizeMissing is set if a diskless volume has not learned its size from the peer.
 	IsSizeMissing bool
+	// IsResyncSkipped is set if the local disk stays Outdated beside an UpToDate peer.
+	IsResyncSkipped bool
 }
 
 // stallTimes records, by resource, when each potential stall was first seen by a scan.
@@ -58,6 +61,7 @@ func (s stallTimes) update(states map[string]State, now time.Time) stallTimes {
 		maps.Copy(seen, incomingResyncs(state))
 		maps.Copy(seen, pendingReconciliations(state))
 		maps.Copy(seen, missingSizes(state))
+		maps.Copy(seen, skippedResyncs(state))
 		for stall := range seen {
 			since, known := s[name][stall]
 			if !known {
@@ -147,6 +151,8 @@ func (stall Stall) timeout(sizeKiB int64) time.Duration {
 		return maxStallTimeout
 	case stall.RemainingKiB > 0:
 		return resyncStallTimeout
+	case stall.IsResyncSkipped:
+		return skippedResyncTimeout
 	case stall.Peer == localDisk, stall.IsReconciliation, stall.IsSizeMissing:
 		return negotiationTimeout
 	}

@@ -2,6 +2,7 @@ package drbd
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,6 +26,10 @@ func (p *planner) recoverFromStall() error {
 	for _, stall := range p.o.Stalls {
 		switch {
 		case stall == suspendedStall, stall.IsReconciliation && p.w.Resource.usesFencing(): // reconnecting is no remedy
+		case stall.IsResyncSkipped:
+			if p.startSkippedResync(stall) {
+				return nil
+			}
 		case p.shouldTolerate(stall):
 			p.out.Stalled = true
 			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will "+
@@ -158,6 +163,9 @@ func (p *planner) waitForTransientStates() {
 	s := p.o.State
 	if len(pendingReconciliations(*s)) > 0 && !p.w.Resource.usesFencing() {
 		p.wait("The replicas are comparing the last writes of the lost Primary.")
+	}
+	if len(skippedResyncs(*s)) > 0 && !p.mayMissPrimary() {
+		p.out.RescanAfter = min(cmp.Or(p.out.RescanAfter, negotiationTimeout), negotiationTimeout)
 	}
 	if len(missingSizes(*s)) > 0 {
 		p.wait("A volume has not received its size from the diskful replicas.")
