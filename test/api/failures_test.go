@@ -315,7 +315,7 @@ func TestDevicesInUse(t *testing.T) {
 }
 
 // TestDeviceOpenedUnnoticed covers an open device that the controller does not know about. The satellite must
-// reject the deletion, report why, and resume it automatically once the device is closed.
+// reject the deletion and report why. The deletion must not resume, because it would destroy the writes.
 func TestDeviceOpenedUnnoticed(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
@@ -331,11 +331,11 @@ func TestDeviceOpenedUnnoticed(t *testing.T) {
 		if err := m.Release(device); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := await(e, "/v1/resource-definitions", func(all []v1.ResourceDefinition) bool {
-			return len(all) == 0
-		}); err != nil {
-			t.Error(err)
+		time.Sleep(15 * time.Minute) // simulated time
+		if n := len(e.replicas("data")); n != 2 || m.DeviceSize(device) < 0 {
+			t.Errorf("%d replicas remain after the device was closed", n)
 		}
+		e.mustSend("DELETE", "/v1/resource-definitions/data", "")
 	})
 }
 

@@ -180,6 +180,17 @@ func (m *Machine) HoldOpen(device string) error {
 	return m.withDevice(device, (*Device).holdOpen)
 }
 
+// DeviceUse finds the user of HoldOpen and Mount, as a search of the host's processes does.
+func (p *Process) DeviceUse(device string) (use string) {
+	_ = p.m.withDevice(device, func(d *Device) error { // a missing device has no user
+		if d.holders[userHolder] {
+			use = device + " is mounted or open"
+		}
+		return nil
+	})
+	return use
+}
+
 // Release undoes HoldOpen and Mount.
 func (m *Machine) Release(device string) error {
 	return m.withDevice(device, func(d *Device) error {

@@ -251,10 +251,7 @@ func (d *DRBD) newMinor(r *drbdRes, nr int, cv *drbdConfVol) *hostio.Result {
 }
 
 func (d *DRBD) delMinor(v *drbdVol) *hostio.Result {
-	if v.dev.isOpen() {
-		f := v.res.stateError(-12, "Device is held open by someone")
-		return &f
-	}
+	// DRBD 9.3.3 removes the device even if it is open.
 	if v.md != nil {
 		v.detach()
 	}

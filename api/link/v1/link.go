@@ -235,6 +235,9 @@ type Volume struct {
 	Format bool `json:"format,omitempty"`
 	// Delete is the grant to destroy the volume.
 	Delete bool `json:"delete,omitempty"`
+	// Stop precedes Delete: the node makes sure that no writer can open the device, or reports that it is in use.
+	// It keeps the data. If the whole replica is stopped, it is also Inactive, which earlier versions understand.
+	Stop bool `json:"stop,omitempty"`
 	// Release asks the node to deactivate a volume in a shared pool so that another node can lock it. The
 	// volume is neither created nor grown while Release is set.
 	Release bool `json:"release,omitempty"`

@@ -4,6 +4,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -106,6 +107,10 @@ func (p protocol) list() *cli.Command {
 
 func (p protocol) show(c *cli.Call, list []v1.GatewayTarget) error {
 	t := c.Table().Columns(p.idHeading, "Service IP", "Service state", p.volumeHeading, "LINSTOR state", "Node")
+	showClients := p.kind == client.GatewayNVMe && !c.IsLinstor()
+	if showClients {
+		t.Columns("Allowed clients")
+	}
 	for _, g := range list {
 		if g.Status == nil {
 			g.Status = &v1.GatewayStatus{}
@@ -118,10 +123,14 @@ func (p protocol) show(c *cli.Call, list []v1.GatewayTarget) error {
 			if v.Number == 0 {
 				continue // volume 0 holds the services' private state
 			}
-			t.Row(table.Text(idOf(g)), table.Text(strings.Join(addresses, ", ")),
+			cells := []table.Cell{table.Text(idOf(g)), table.Text(strings.Join(addresses, ", ")),
 				statusCell(g.Status.Service, "Started"),
 				table.Text(p.volumeCell(g, v)), statusCell(stateOf(g.Status, v.Number), "OK"),
-				table.Text(g.Status.Primary))
+				table.Text(g.Status.Primary)}
+			if showClients {
+				cells = append(cells, table.Text(cmp.Or(strings.Join(g.AllowedInitiators, ", "), "every host")))
+			}
+			t.Row(cells...)
 		}
 	}
 	if err := t.Render(c.Env.Out); err != nil {

@@ -3,7 +3,9 @@ package request
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -94,4 +97,17 @@ func (s *Service) ask(ctx context.Context, q destruction.Question) wire.Observat
 		}
 	}
 	return wire.Observation{StorageProblem: "its satellite does not respond"}
+}
+
+// checkOpened returns an error if a deletion has been canceled since its commit, because a device was opened.
+func (s *Service) checkOpened(r *route.Request, out engine.Outcome) error {
+	if !strings.HasPrefix(r.Route.Pattern, http.MethodDelete) {
+		return nil // the deletion is that of another request
+	}
+	for _, name := range out.Touched.Definitions {
+		if op := destruction.FindOpened(out.World, s.World(), name); op != nil {
+			return operation.ErrorOf(op)
+		}
+	}
+	return nil
 }

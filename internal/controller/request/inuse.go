@@ -6,7 +6,6 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -31,7 +30,7 @@ func (s *Service) awaitDeviceClosed(ctx context.Context, err error) bool {
 	definition, node := f.Refs["RscDfn"], f.Refs["Node"]
 	inUse := func(w *model.World) bool {
 		res, ok := w.Resources.Get(definition, node)
-		return ok && (replica.IsInUse(w, res) || snapshotting.MayBePrimary(w, res))
+		return ok && (replica.IsInUse(w, res) || replica.MayBePrimary(w, res))
 	}
 	if definition == "" || node == "" {
 		return false

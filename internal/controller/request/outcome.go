@@ -56,7 +56,8 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.",
 		ObjRefs:    inProgress(objRefsOf(r)),
 	}
-	deletionBlocked := res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
+	deletionBlocked := res.Deleting != nil &&
+		(res.Stopping || len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
 	if !timedOut && !deletionBlocked {
 		rc.Message = "The change to " + name + " was interrupted."
 	}

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/dryrun"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
@@ -106,10 +107,11 @@ func (s *Service) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mod
 		}
 		add(tx.Base(), first.World)
 	}
-	base, now := tx.Base(), tx.World
+	definitions := slices.Sorted(maps.Values(touched.Definitions))
+	base, now := tx.Base(), destruction.AssumeStopped(tx.World, definitions)
 	for phase := 0; now != nil && phase < maxPlanPhases; phase++ {
 		add(base, now)
-		base, now = now, all.Simulate(now, slices.Sorted(maps.Values(touched.Definitions)))
+		base, now = now, all.Simulate(now, definitions)
 	}
 	plans := make([]v1.NodePlan, 0, len(out))
 	for _, p := range out {

@@ -138,5 +138,9 @@ func (s *Service) commit(ctx context.Context, r *route.Request, write route.Writ
 	if r.Route.ChangesFiles {
 		rcs = append(rcs, s.Settings.AwaitFile(limited, out, settings.FilePath(r))...)
 	}
-	return s.Trash.WithOutcome(limited, out, append(rcs, awaitNodes(out)...)), nil
+	rcs = append(rcs, awaitNodes(out)...)
+	if err := s.checkOpened(r, out); err != nil {
+		return nil, err
+	}
+	return s.Trash.WithOutcome(limited, out, rcs), nil
 }

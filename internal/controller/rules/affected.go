@@ -38,14 +38,14 @@ func touchedOrOnChangedNode(tx *model.Tx) []*model.Definition {
 	return slices.Compact(out)
 }
 
-// stoppingDefinitions returns the definitions whose rollback waits for a node that has changed.
+// stoppingDefinitions returns the definitions whose deletion or rollback waits for a node that has changed.
 func stoppingDefinitions(tx *model.Tx) (out []*model.Definition) {
 	for _, node := range tx.Touched().DirectNodes {
 		if !hasNodeChanged(tx, node) {
 			continue
 		}
 		for r := range tx.ResourcesOn(node) {
-			if d, ok := tx.Definitions.Get(r.Definition); ok && d.Rollback != nil && d.Rollback.Stopping {
+			if d, ok := tx.Definitions.Get(r.Definition); ok && replica.IsStopping(tx.World, d) {
 				out = append(out, d)
 			}
 		}

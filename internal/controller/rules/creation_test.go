@@ -128,6 +128,7 @@ func TestVolumeIsReinitialized(t *testing.T) {
 	if !initialized() {
 		t.Fatal("the volume counts as empty although its replica still exists")
 	}
+	c.report("n0", "UpToDate") // stopped
 	c.report("n0", "UpToDate")
 	c.expect("")
 	if d, _ := c.w.Definitions.Get("d"); initialized() || d.Volumes[0].Props[drbdalloc.KeyWinner] != "" {
@@ -178,6 +179,7 @@ func TestNoDiskWhileLastReplicaIsDeleted(t *testing.T) {
 				!strings.Contains(f.Correction, "resource create n0 d") {
 				t.Errorf("want a rejection because there is no sync source, got %v", f)
 			}
+			c.report("n0", "UpToDate") // stopped
 			c.report("n0", "UpToDate")
 			c.report("n2", "UpToDate")
 			if err := add(c.begin()); err != nil {

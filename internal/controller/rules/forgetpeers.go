@@ -64,7 +64,7 @@ func advanceFormerPeers(tx *model.Tx, definition string, former []model.FormerPe
 		if r.DRBD != nil && !isExcludedDiskless(r) {
 			members[r.DRBD.NodeID] = true
 		}
-		if desired.HasMetadataOnNode(r) {
+		if desired.HasMetadataOnNode(r) || (r.Stopping && r.DRBD != nil && replica.NeedsMetadata(r)) { // it may be kept
 			withMetadata = append(withMetadata, r)
 		}
 	}

@@ -69,15 +69,10 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	return membership.IsDeletionDeferred(r) && canReconnect && mayHaveValidData(st, volumes)
 }
 
-// awaitsFirstReports reports whether a node with a replica has neither reported nor been found offline yet, as
-// after a controller restart. An evicted node is never asked.
+// awaitsFirstReports reports whether a node with a replica has neither reported nor been found offline yet.
 func awaitsFirstReports(tx *model.Tx, d *model.Definition) bool {
 	return slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
-		if n, ok := tx.Nodes.Get(r.Node); ok && n.Evicted {
-			return false
-		}
-		st, known := tx.NodeStatus.Get(r.Node)
-		return !known || st.State == model.ConnConnected
+		return replica.IsNodeUndecided(tx.World, r.Node)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -49,6 +50,11 @@ func TestTargetIsDeletedLast(t *testing.T) {
 	if got := desired.Initiators(w, target); len(got) != 1 || got[0] != "i" {
 		t.Errorf("initiators %q", got)
 	}
+	if instruction.Inactive || !desired.Resource(w, initiator).Volumes[0].Stop {
+		t.Error("the initiator is not the only one to be stopped")
+	}
+	w = destruction.AssumeStopped(w, []string{"d"})
+	initiator = mustReplica(t, w, "i")
 	initiatorInstruction := desired.Resource(w, initiator)
 	if !initiatorInstruction.Delete {
 		t.Error("the initiator is not instructed to delete")
@@ -109,6 +115,7 @@ func TestDataStaysOnTheTarget(t *testing.T) {
 				tx.PutDefinition(&def)
 			}
 		})
+		w = destruction.AssumeStopped(w, []string{"d"})
 		instruction := desired.Resource(w, mustReplica(t, w, "i")).Volumes[0]
 		if instruction.DataElsewhere != c.want || instruction.Delete != (c.deleteInitiator || c.deleteVolume) {
 			t.Errorf("%s: instruction is %+v", name, instruction)

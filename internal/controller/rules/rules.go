@@ -40,6 +40,7 @@ func All() []engine.Rule {
 		forEach("review day-0 bitmaps", affectedLiveDRBDDefinitions, drbdalloc.ReviewDay0Bitmaps),
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
 		forEach("record the names of NVMe initiators", touchedDefinitions, recordHostNQNs),
+		forEach("stop devices before their deletion", touchedOrOnChangedNode, stopBeforeDeletion),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),
@@ -161,9 +162,12 @@ func isMetadataReady(r *model.Resource, vs *model.VolumeStatus) bool {
 // the first attempt would remove the record of a replica that the satellite has recreated in the meantime. So does the
 // end of a deferral: if the deletion is canceled later, a report from before must not confirm the destroyed volumes.
 func recordDeletion(tx *model.Tx, r *model.Resource) {
+	if r.Stopping {
+		return // the node has no grant yet
+	}
 	deletions := 1
 	if old, ok := tx.Base().Resources.Get(r.Definition, r.Node); ok && old.UUID == r.UUID {
-		hasChangedPhase := membership.IsDeletionDeferred(r) != membership.IsDeletionDeferred(old)
+		hasChangedPhase := membership.IsDeletionDeferred(r) != membership.IsDeletionDeferred(old) || old.Stopping
 		if old.Deleting != nil && !hasChangedPhase {
 			return
 		}

@@ -30,6 +30,9 @@ func wasMissingTiebreaker(w *model.World, d *model.Definition) bool {
 // NeedsRevisit reports whether the rules may change a definition although nothing has touched it. That is the
 // case while it is changing or is missing a tiebreaker, because any other node may become eligible.
 func NeedsRevisit(w *model.World, d *model.Definition) bool {
+	if slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Stopping }) {
+		return true // see volumeStopTimeout
+	}
 	if d.Deleting != nil || !replica.IsReplicated(d) {
 		return false
 	}

@@ -244,14 +244,15 @@ func (a *Agent) setDesired(spec link.Resource, skipIfUnchanged bool) {
 		it = &workItem{}
 		a.items[spec.Name] = it
 	}
+	wasStopping := isStopping(it.spec)
 	it.forgetCompleted(it.spec)
 	it.forgetCompleted(spec)
 	it.spec, it.forgotten = spec, false
 	it.generation++
 	it.retries = 0
 	it.stopTimer()
-	if slices.ContainsFunc(spec.Volumes, func(v link.Volume) bool { return v.From != nil }) {
-		// The source snapshot may be newer than the last scan.
+	if wasStopping || slices.ContainsFunc(spec.Volumes, func(v link.Volume) bool { return v.From != nil }) {
+		// A stop closes the storage without a scan, and a source snapshot may be newer than the last one.
 		it.freshness = a.requireAllFreshScans()
 	}
 	a.enqueue(spec.Name, it)

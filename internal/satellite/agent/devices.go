@@ -35,7 +35,7 @@ func (a *Agent) Devices() (out []Device) {
 			d := Device{Resource: name, Number: v.Number, UUID: v.UUID,
 				Current: known && report.Fingerprint == it.spec.Fingerprint, DRBD: it.spec.DRBD, DRBDState: report.DRBD}
 			i := slices.IndexFunc(report.Volumes, func(r link.VolumeReport) bool { return r.Number == v.Number })
-			if i >= 0 && !it.spec.Delete && !it.spec.Inactive && !v.Delete {
+			if i >= 0 && !it.spec.Delete && !it.spec.Inactive && !v.Delete && !v.Stop {
 				d.Path, d.UsableKiB = report.Volumes[i].DevicePath, report.Volumes[i].UsableKiB
 			}
 			out = append(out, d)

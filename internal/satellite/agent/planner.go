@@ -29,7 +29,7 @@ type scannedLayer struct {
 }
 
 // planner plans the layer stack of one resource. It works bottom-up for volumes that are kept and top-down
-// for volumes that are removed. Its only I/O is a layer's Probe.
+// for volumes that are removed. Its only I/O is a layer's Probe, and the search for users.
 type planner struct {
 	a    *Agent
 	ctx  context.Context

@@ -12,6 +12,11 @@ import (
 // planDown plans the removal of volumes, starting at the top of the stack. A layer is planned only after all
 // layers above it have released their devices.
 func (w *planner) planDown() {
+	if isStopping(w.spec) {
+		w.planStop(w.spec.Volumes)
+		return
+	}
+	w.planStop(w.volumesWithGoal(layer.GoalStop))
 	entire := w.spec.Delete || (w.spec.Inactive && !slices.ContainsFunc(w.spec.Volumes, isCopying))
 	removing, dropping := w.volumesWithGoal(layer.GoalDestroy), w.volumesWithGoal(layer.GoalDropDisk)
 	if entire {
@@ -88,6 +93,9 @@ func (w *planner) planLayersDown(layers []scannedLayer, removing []link.Volume, 
 		if len(out.Goals) > 0 && w.drainLayer == "" {
 			w.drainLayer = l.layer.Kind()
 			w.requestGoals(out.Goals)
+		}
+		if slices.ContainsFunc(removing, func(v link.Volume) bool { return v.Stop }) {
+			return nil
 		}
 		if w.preview {
 			continue

@@ -90,8 +90,9 @@ func (a *Agent) reconcile(
 func (a *Agent) initialFreshness(
 	required freshness, spec link.Resource, pools map[string]link.Pool,
 ) (freshness, freshness) {
+	isDue := func(s *scanner) bool { return s.needsScan() || s.latest().generation < required[s] }
 	switch {
-	case spec.Delete && slices.ContainsFunc(a.scannersOf(spec, pools), (*scanner).needsScan):
+	case isStopping(spec), spec.Delete && slices.ContainsFunc(a.scannersOf(spec, pools), isDue):
 		// The scan that is due anyway also serves as the fresh scan before destruction.
 		all := a.requireFreshScans(spec, pools)
 		return all, all
@@ -230,7 +231,9 @@ func (a *Agent) scannersOf(spec link.Resource, pools map[string]link.Pool) []*sc
 func (a *Agent) requireFreshScans(spec link.Resource, pools map[string]link.Pool) freshness {
 	required := freshness{}
 	for _, s := range a.scannersOf(spec, pools) {
-		required[s] = s.invalidate()
+		if s.provider == nil || !isStopping(spec) || len(spec.Stack) == 1 { // stopping a layer involves no storage
+			required[s] = s.invalidate()
+		}
 	}
 	return required
 }

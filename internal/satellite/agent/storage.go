@@ -144,6 +144,9 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 	if have != nil && have.Err != nil {
 		return layer.Device{}, have, nil, have.Err
 	}
+	if pd.remove {
+		have = w.withHiddenUser(have)
+	}
 	steps, handled, err := w.trashSteps(pd, want, have)
 	if !handled && err == nil {
 		steps, err = w.deviceSteps(pd, pool, prov, state, want, have)
@@ -333,7 +336,7 @@ func (w *planner) inUseError(pd poolDevice, have *provider.ObservedDevice) error
 	return apierror.New(v1.FailInUse,
 		"Volume %d of resource '%s' is in use on this node and cannot be removed.", pd.volume, w.spec.Name).
 		Because("%s is open", have.Path).
-		Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
+		Fix("Unmount it or stop the process that uses it.")
 }
 
 func findDevice(obs provider.Observation, pool, name string) *provider.ObservedDevice {

@@ -92,7 +92,7 @@ func (up *upkeep) dueForTrim(from, to time.Time) map[string]bool {
 		reported := up.agent.outbox.volumesOf(it.spec.Name)
 		for _, v := range it.spec.Volumes {
 			i := slices.IndexFunc(reported, func(r link.VolumeReport) bool { return r.Number == v.Number })
-			if i >= 0 && !v.Delete && isTrimDue(v, from, to) {
+			if i >= 0 && !v.Delete && !v.Stop && isTrimDue(v, from, to) {
 				due[reported[i].DevicePath] = true
 			}
 		}

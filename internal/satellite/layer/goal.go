@@ -24,6 +24,8 @@ const (
 	// GoalDrain brings up the layers of a volume that is due for deletion once more, because a cache may hold
 	// data that must reach another node. Only layers request this goal.
 	GoalDrain Goal = "drain"
+	// GoalStop removes the device that applications open, and keeps the data.
+	GoalStop Goal = "stop"
 	// GoalDestroy removes the volume from the node completely.
 	GoalDestroy Goal = "destroy"
 )
@@ -33,6 +35,8 @@ func GoalOf(r *link.Resource, v *link.Volume) Goal {
 	switch {
 	case r.Delete || v.Delete:
 		return GoalDestroy
+	case v.Stop && (r.Inactive || r.DRBD == nil): // DRBD stops a single volume while it stays up
+		return GoalStop
 	case v.Drop:
 		return GoalDropDisk
 	case r.Diskless && r.DRBD != nil && r.DRBD.MayKeepDisk:

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -37,3 +38,9 @@ func (e Export) Host() (nqn, id string) {
 
 // NSID returns the namespace ID. Namespace IDs start at 1.
 func (e Export) NSID() int { return e.Volume + 1 }
+
+// AdmittedHosts returns the sorted host NQNs that a target admits if Restrict is set.
+func (e Export) AdmittedHosts() []string {
+	own, _ := e.Host()
+	return slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(e.Hosts), own))))
+}

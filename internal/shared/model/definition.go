@@ -157,6 +157,8 @@ type VolumeDefinition struct {
 	Minor int
 	// Deleting is when deletion was requested; nil if the volume is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
+	// Stopping is set while the deletion waits for the nodes to remove their devices, and has destroyed nothing.
+	Stopping bool `json:",omitempty"`
 	// Initialized is set once a replica has held the volume's first DRBD data generation.
 	Initialized bool `json:",omitempty"`
 	// StartsBlank is set if the volume's first replica got no data from a snapshot or an existing device. SourceLost is
@@ -223,6 +225,10 @@ type Resource struct {
 	Volumes      []Volume  `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
+	// Stopping is set while the deletion waits for the nodes to remove their devices, and has destroyed nothing here.
+	Stopping bool `json:",omitempty"`
+	// StopCount counts how often the replica or one of its volumes was stopped, for the same purpose as DeletionCount.
+	StopCount int `json:",omitempty"`
 	// Trash is the ID of the TrashEntry that keeps the storage of a replica that is being deleted, if any.
 	Trash string `json:",omitempty"`
 	// BorrowedSharedSpace is set if the replica uses volumes that a replica on another node owns. It is the name of

@@ -51,6 +51,42 @@ func initialSourceLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
+// openedDuringDeletion mounts a volume after the nodes have found it unused and are about to stop it: first
+// for the deletion of that volume alone, and then for the deletion of the resource.
+func openedDuringDeletion(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := threeReplicasAlone(ctx, t, l)
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	user := l.Node(2)
+	dev := c.device(ctx, t, user, "vol")
+	mustRun(ctx, t, user, "mkfs.ext4", "-q", dev)
+	shellOnAll(ctx, t, l, wrapTool("drbdsetup",
+		`case $1 in down|resource-options) touch /run/stopping; until [ -e /run/go ]; do sleep 0.2; done;; esac`))
+	for _, command := range []string{"volume-definition delete vol 0", "resource-definition delete vol"} {
+		c.awaitUnused(ctx, t, "vol")
+		shellOnAll(ctx, t, l, "rm -f /run/stopping /run/go")
+		mustShell(ctx, t, l.Node(1), vm.BinaryClient+" "+command+" >/run/delete.log 2>&1 &")
+		for _, n := range l.Nodes() {
+			c.awaitScript(ctx, t, n, "the start of "+command, "test -e /run/stopping")
+		}
+		mustShell(ctx, t, user, "mount "+dev+" /mnt; echo early >/mnt/data; sync")
+		shellOnAll(ctx, t, l, "touch /run/go")
+		c.awaitScript(ctx, t, l.Node(1), "the failure of "+command, "grep -q 'has been opened' /run/delete.log")
+		mustShell(ctx, t, user, "echo late >>/mnt/data; sync")
+		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+		mustShell(ctx, t, user, "umount /mnt")
+		for _, n := range l.Nodes() {
+			got := mustShell(ctx, t, n, "mount "+dev+" /mnt; cat /mnt/data; umount /mnt")
+			if strings.Join(strings.Fields(got), " ") != "early late" {
+				t.Errorf("after %s, %s reads %q", command, n.Name(), got)
+			}
+		}
+	}
+	c.awaitUnused(ctx, t, "vol")
+	c.runCLI(ctx, t, "volume-definition", "delete", "vol", "1")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
+	c.awaitDisks(ctx, t, "vol", "", "", "")
+}
+
 // openedDuringRollback mounts a volume when the nodes are about to take it down for a rollback.
 func openedDuringRollback(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeReplicasAlone(ctx, t, l)

@@ -146,6 +146,7 @@ func snapshotScenarios(drbd []string) []Scenario {
 		{Name: "snapshots/three-volumes-under-load", Modules: drbd, Binaries: true, Run: snapshotUnderLoad},
 		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
 		{Name: "snapshots/opened-during-rollback", Modules: drbd, Binaries: true, Run: openedDuringRollback},
+		{Name: "snapshots/opened-during-deletion", Modules: drbd, Binaries: true, Run: openedDuringDeletion},
 		{Name: "snapshots/rollback-after-growth", Modules: drbd, Binaries: true, Run: rollbackAfterGrowth},
 		{Name: "snapshots/second-sync-source", Nodes: 4, Modules: drbd, Binaries: true, Run: secondSyncSource},
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},

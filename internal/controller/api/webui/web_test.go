@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -246,6 +247,22 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 		unescaped := strings.Contains(body, "<img") || strings.ContainsAny(body, "\x1b\u202e")
 		if unescaped || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
 			t.Errorf("%s: %s", path, body)
+		}
+	}
+}
+
+func TestVolumePageShowsEncryptedConnections(t *testing.T) {
+	tx := model.NewWorld().Begin(model.Env{})
+	tx.PutNode(&model.Node{Name: "n1"})
+	tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline})
+	tx.PutDefinition(&model.Definition{Name: "db"})
+	tx.PutResource(&model.Resource{Definition: "db", Node: "n1"})
+	tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: "n1", DRBD: &link.DRBDReport{
+		Links: []link.DRBDLink{{Peer: "n2", State: "Connected", TLS: true}, {Peer: "n3", State: "Connected"}}}})
+	body := get(newSite(t, tx.Commit(1), ""), "/volumes/db").Body.String()
+	for _, want := range []string{"TLS 1/2", "n2</td><td>Connected</td><td>TLS", "n3</td><td>Connected</td><td>none"} {
+		if !strings.Contains(body, want) {
+			t.Errorf("the page does not contain %q: %s", want, body)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 		return out
 	}
 	out.Name, out.Group = d.Name, d.Group
-	out.Inactive = out.Inactive || (d.Rollback != nil && d.Rollback.Stopping)
+	out.Inactive = out.Inactive || isStopped(w, d, r)
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
 			out.Volumes = append(out.Volumes, volumeInstruction(w, d, vd, r, v))
@@ -52,6 +52,7 @@ func volumeInstruction(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 ) link.Volume {
 	notCreatedYet := !v.Created && !v.TakeOver && MayCreateVolumes(r)
+	isDeleted := shouldDelete(w, r) || (vd.Deleting != nil && !vd.Stopping)
 	out := link.Volume{
 		Number:        v.Number,
 		UUID:          v.UUID,
@@ -59,7 +60,8 @@ func volumeInstruction(
 		SizeKiB:       vd.RequiredKiB(),
 		Gross:         vd.Gross,
 		Create:        notCreatedYet && (r.Deleting == nil || shouldDelete(w, r)),
-		Delete:        shouldDelete(w, r) || vd.Deleting != nil,
+		Delete:        isDeleted,
+		Stop:          !isDeleted && (isStopped(w, d, r) || (vd.Stopping && len(Initiators(w, r)) == 0)),
 		Trash:         shouldDelete(w, r) && vd.Deleting == nil && r.Trash != "",
 		DataElsewhere: shouldDelete(w, r) && vd.Deleting == nil && dataOutlivesInitiator(w, d, r, v),
 		Drop:          r.Toggle == model.ToggleRemoving,
@@ -106,7 +108,12 @@ const keyCopyRate = "Clone/MaxRate"
 
 // shouldDelete reports whether the node should delete the replica now.
 func shouldDelete(w *model.World, r *model.Resource) bool {
-	return membership.IsLeaving(r) && len(Initiators(w, r)) == 0
+	return membership.IsLeaving(r) && !r.Stopping && len(Initiators(w, r)) == 0
+}
+
+// isStopped reports whether the node should remove the replica's devices in preparation for its deletion.
+func isStopped(w *model.World, d *model.Definition, r *model.Resource) bool {
+	return (d.Rollback != nil && d.Rollback.Stopping) || (r.Stopping && len(Initiators(w, r)) == 0)
 }
 
 // MayCreateVolumes reports whether the volumes of a replica may be created. They must not be created before
@@ -218,7 +225,7 @@ func fingerprint(r link.Resource, source *model.Resource) string {
 	}
 	// Marshaling plain data cannot fail, and is deterministic because map keys are sorted.
 	data, _ := json.Marshal(r)
-	if n := source.DeletionCount + source.DiskRemovalCount; n > 0 {
+	if n := source.DeletionCount + source.DiskRemovalCount + source.StopCount; n > 0 {
 		data = strconv.AppendInt(data, int64(n), 10)
 	}
 	sum := sha256.Sum256(data)

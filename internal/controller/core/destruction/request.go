@@ -1,6 +1,7 @@
 package destruction
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -19,7 +20,7 @@ func Approve(tx *model.Tx) error {
 		return err
 	}
 	for _, a := range find(tx) {
-		if err := checkSubstitute(tx.World, a, nil); err != nil {
+		if err := cmp.Or(checkOfflineUsers(tx.World, a), checkSubstitute(tx.World, a, nil)); err != nil {
 			return err
 		}
 		a.Reason = ""
@@ -65,8 +66,7 @@ func Confirm(tx *model.Tx, answers Answers) error {
 	for _, q := range Questions(tx) {
 		if use := answers[q].Use; q.FindUsers && use != "" {
 			return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", q.Resource, q.Node).
-				Because("%s", use).Fix("Unmount it or stop the application that uses it, then repeat the command.").
-				Ref("RscDfn", q.Resource).Ref("Node", q.Node)
+				Because("%s", use).Fix(fixInUse).Ref("RscDfn", q.Resource).Ref("Node", q.Node)
 		}
 	}
 	for _, a := range find(tx) {

@@ -181,6 +181,23 @@ func IsInUse(w *model.World, r *model.Resource) bool {
 	return reportedInUse && w.Online(r.Node)
 }
 
+// MayBePrimary reports whether a replica whose satellite is offline may be in use: an online peer is
+// connected to it and does not see it as Secondary.
+func MayBePrimary(w *model.World, r *model.Resource) bool {
+	for _, o := range Replicas(w, r.Definition) {
+		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
+		if !ok || st.DRBD == nil || !w.Online(o.Node) {
+			continue
+		}
+		for _, l := range st.DRBD.Links {
+			if model.Key(l.Peer) == model.Key(r.Node) && l.State == drbd.Connected && l.Role != drbd.RoleSecondary {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // IsOpen reports whether a replica is in use, or its node has refused to delete it for that reason.
 func IsOpen(w *model.World, r *model.Resource) bool {
 	st, ok := CurrentStatus(w, r)

@@ -7,7 +7,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
@@ -56,7 +55,7 @@ func runsNowhere(f *health.Collector, d *model.Definition) bool {
 		return false
 	}
 	return !slices.ContainsFunc(slices.Collect(h.Members), func(r *model.Resource) bool {
-		return replica.IsInUse(f.World, r) || snapshotting.MayBePrimary(f.World, r)
+		return replica.IsInUse(f.World, r) || replica.MayBePrimary(f.World, r)
 	})
 }
 

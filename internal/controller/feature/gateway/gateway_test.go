@@ -28,7 +28,11 @@ type gatewayCluster struct {
 
 func newGatewayCluster(t *testing.T) *gatewayCluster {
 	t.Helper()
-	c := clustertest.New(t)
+	return startGatewayCluster(t, clustertest.New(t))
+}
+
+func startGatewayCluster(t *testing.T, c *clustertest.Cluster) *gatewayCluster {
+	t.Helper()
 	c.ExtFileDirs = []string{promoter.DefaultConfigDir}
 	c.StartWithDRBD(3)
 	g := &gatewayCluster{clustertest.NewPromoterCluster(c), t}

@@ -139,3 +139,21 @@ func Discard(tx *model.Tx, t *model.Target, id string, cause error) {
 	t, _ = tx.Targets.Get(string(t.Kind), t.ID)
 	Start(tx, t)
 }
+
+// CancelDeletion leaves a target stopped if the deletion of its resource has been canceled, which would otherwise be
+// repeated. It does nothing for other resources.
+func CancelDeletion(tx *model.Tx, definition string, cause error) {
+	t, ok := tx.TargetOf(definition)
+	if !ok || t.Deleting == nil {
+		return
+	}
+	next := *t
+	next.Deleting, next.Stopped = nil, true
+	next.Generation++
+	tx.PutTarget(&next)
+	for _, op := range slices.Collect(tx.Operations.All) {
+		if op.Running() && op.Kind == kindName && op.Resources[0] == t.Definition {
+			operation.End(tx, op.ID, cause)
+		}
+	}
+}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
@@ -73,7 +73,7 @@ func IsStopped(w *model.World, t *model.Target) bool {
 		return false
 	}
 	for r := range w.Resources.Under(t.Definition) {
-		if snapshotting.MayBePrimary(w, r) {
+		if replica.MayBePrimary(w, r) {
 			return false // its peers still see it as Primary
 		}
 		if !w.Online(r.Node) {

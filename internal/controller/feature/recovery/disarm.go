@@ -95,7 +95,7 @@ func (m *merge) omitDestroyedVolumes(r *resource, note func(string, ...any)) {
 func disarmVolume(vd *model.VolumeDefinition, note func(string, ...any)) {
 	if vd.Deleting != nil {
 		note("volume %d was being deleted", vd.Number)
-		vd.Deleting = nil
+		vd.Deleting, vd.Stopping = nil, false
 	}
 	// The earlier steps zero the new space, which may hold data by now. The last step only uses it.
 	if vd.Resize != nil && vd.Resize.Step != link.GrowUse {
@@ -134,7 +134,7 @@ func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool
 			r.Volumes[i].Format = false
 		}
 	}
-	r.Deleting, r.Surplus, r.Trash = nil, false, ""
+	r.Deleting, r.Stopping, r.Surplus, r.Trash = nil, false, false, ""
 	if d := r.DRBD; d != nil {
 		if len(d.Discard) > 0 || d.PendingDiscard != nil {
 			note("the data on node '%s' was being discarded", r.Node)

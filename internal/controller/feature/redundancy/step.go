@@ -213,7 +213,7 @@ func setPhase(tx *model.Tx, d *model.Definition, phase model.MovePhase) {
 }
 
 func isUsed(w *model.World, r *model.Resource) bool {
-	return replica.IsInUse(w, r) || snapshotting.MayBePrimary(w, r)
+	return replica.IsInUse(w, r) || replica.MayBePrimary(w, r)
 }
 
 func offline(w *model.World, node string) string {

@@ -1,6 +1,7 @@
 package resource_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -53,9 +54,12 @@ func TestReplicaThatIsBeingDeletedHasNoDevicePath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithUnreplicatedDisks(t)
 		defer c.Close()
-		if err := c.Node("n2").Machine.HoldOpen(c.DevicePath("data", "n2")); err != nil {
-			t.Fatal(err)
-		}
+		c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if !p.After && p.Op == simhost.OpRun && slices.Contains(p.Cmd.Argv, "--detach") {
+				return simhost.Fault{Kind: simhost.Fail, Exit: 1}
+			}
+			return simhost.Fault{}
+		}))
 		c.Call("DELETE", "/v1/resource-definitions/data/resources/n2", nil)
 		time.Sleep(time.Minute) // simulated time
 		volumes := cluster.Get[[]v1.Volume](c, "/v1/resource-definitions/data/resources/n2/volumes")

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -27,7 +26,7 @@ func makeAvailableForMigration(tx *model.Tx, r *route.Request, in *v1.ResourceMa
 	}
 	for _, source := range slices.Collect(tx.Resources.Under(d.Name)) {
 		// The peers know the role of a node whose satellite is offline.
-		isOfflinePrimary := !tx.Online(source.Node) && snapshotting.MayBePrimary(tx.World, source)
+		isOfflinePrimary := !tx.Online(source.Node) && replica.MayBePrimary(tx.World, source)
 		if inUse := replica.IsInUse(tx.World, source) || isOfflinePrimary; !inUse || source.UUID == target.UUID {
 			continue
 		}
@@ -85,7 +84,7 @@ func unmakeAvailable(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 			apicall.Info(v1.InfoNoop, "Resource '"+name+"' has no replica on node '"+n.Name+"'."),
 		}, nil
 	}
-	if replica.IsInUse(tx.World, res) || snapshotting.MayBePrimary(tx.World, res) {
+	if replica.IsInUse(tx.World, res) || replica.MayBePrimary(tx.World, res) {
 		return nil, inUseError(res)
 	}
 	var out []v1.ApiCallRc

@@ -336,7 +336,7 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
 	}
-	if !snapshotting.MayBePrimary(tx.World, res) {
+	if !replica.MayBePrimary(tx.World, res) {
 		tx.EndLiveMigration(d.Name, res.Node) // the record of an offline node is removed only when it returns
 	}
 	out, keptAsTiebreaker := applyTiebreakerChoice(tx, d, res, r.Bool("keep_tiebreaker", false))

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -27,9 +26,6 @@ func truncate(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 			Because("%s", b.Cause).Fix("%s", b.Correction).Ref("RscDfn", d.Name)
 	}
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if !tx.Online(res.Node) && snapshotting.MayBePrimary(tx.World, res) {
-			return nil, inUseError(res)
-		}
 		if err := checkDeletable(tx.World, res); err != nil {
 			return nil, err
 		}

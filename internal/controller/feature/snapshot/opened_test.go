@@ -86,6 +86,19 @@ func TestRollbackFailsIfAReplicaIsOpenedLate(t *testing.T) {
 	}
 }
 
+func TestRollbackFailsIfANodeWithoutSatelliteOpensItsReplicaLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var set atomic.Pointer[trap]
+		c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer { return opener{p, &set} })
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Node("n3").Stop()
+		time.Sleep(time.Minute) // simulated time
+		rollBackWhileOpening(t, c, &set, "n3", func(r wire.Resource) bool { return r.Name == "aa" && r.Inactive })
+		c.ExpectData("aa", "late", "n1", "n2")
+	})
+}
+
 func TestRollbackFailsIfAnEncryptedVolumeIsOpenedLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var set atomic.Pointer[trap]
@@ -106,6 +119,21 @@ func TestRollbackFailsIfAnEncryptedVolumeIsOpenedLate(t *testing.T) {
 	})
 }
 
+// unstoppable keeps the devices until they are deleted, as ZFS and earlier satellites do.
+type unstoppable struct{ link.Peer }
+
+func (p unstoppable) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
+	set.Resources = slices.Clone(set.Resources)
+	for i := range set.Resources {
+		r := &set.Resources[i]
+		r.Volumes = slices.Clone(r.Volumes)
+		for j := range r.Volumes {
+			r.Volumes[j].Stop = false
+		}
+	}
+	return p.Peer.Apply(ctx, set)
+}
+
 // The disk on n2, and volume 1 on n1, are deleted before n1 refuses to delete volume 0.
 func TestRollbackFailsIfAPlainVolumeIsOpenedLate(t *testing.T) {
 	for name, matches := range map[string]func(wire.Resource) bool{
@@ -116,7 +144,12 @@ func TestRollbackFailsIfAPlainVolumeIsOpenedLate(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var set atomic.Pointer[trap]
 				c := clustertest.New(t)
-				c.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return opener{p, &set} }
+				c.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer {
+					if name == "while deleting" {
+						p = unstoppable{p}
+					}
+					return opener{p, &set}
+				}
 				c.StartWithDRBD(2)
 				defer c.Close()
 				const aa = "/v1/resource-definitions/aa"

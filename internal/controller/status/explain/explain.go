@@ -185,6 +185,11 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 				describe.NodeNames(initiators), "they use the volumes over NVMe",
 			"Delete the resource on those nodes first."
 	}
+	if r.Stopping {
+		return "the deletion is waiting for all nodes to remove their devices",
+			"no data is destroyed while an application could still open it",
+			"Fix any problem that 'resource list -r " + d.Name + "' shows; the deletion then continues automatically."
+	}
 	if replica.IsInUse(w, r) {
 		return "the deletion is waiting until the device is closed", "a process on the node has it open",
 			"Unmount it or stop the application that uses it."

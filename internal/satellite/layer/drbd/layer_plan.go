@@ -1,6 +1,7 @@
 package drbd
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -31,7 +32,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		return layer.Output{Released: releasedVolumes(in.Volumes, o), InUse: inUse(o)}, nil
 	}
 	desired, err := buildDesiredState(in, scanned, probed, false)
-	if err != nil {
+	if err := cmp.Or(err, checkRemovedVolumes(in.Resource, o)); err != nil {
 		return layer.Output{}, err
 	}
 	report := reportBuilder{in: in, w: &desired, o: &o, failedDisks: probed.failedDisks}
@@ -167,6 +168,11 @@ func planTakeDown(in layer.Input, scanned *scanResult, probed *probeResult, o Ob
 	}
 	if isForeignResource(&desired, &o) {
 		return skipForeignResource(in, o), nil
+	}
+	if mustKeepRunning(in.Resource, o) {
+		report := reportBuilder{in: in, w: &desired, o: &o}
+		return layer.Output{Waiting: []string{"The resource is not taken down while it has a Primary."},
+			InUse: inUse(o), DRBD: report.report(Outcome{})}, nil
 	}
 	plan, err := Plan(desired, o)
 	if err != nil {

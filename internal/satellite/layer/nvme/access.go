@@ -23,9 +23,7 @@ func (p *planner) planAccess(sub *subsystem) {
 	if sub.anyHost {
 		p.writeAttribute(0, provider.EffectAttach, why, anyHost, "0")
 	}
-	want := append(slices.Clone(p.settings.Hosts), p.ownHost())
-	slices.Sort(want)
-	want = slices.Compact(want)
+	want := provider.Export{NVMe: p.settings}.AdmittedHosts()
 	for _, name := range want {
 		if !slices.Contains(p.scanned.hosts, name) {
 			// Another resource may create the directory at the same time.

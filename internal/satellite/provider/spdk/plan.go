@@ -40,12 +40,27 @@ func (Provider) Plan(
 	switch x := want.Export; {
 	case x == nil && found.NQN != "":
 		steps = append(steps, newStep(pool, want, provider.EffectDetach, "unexport"))
-	case x != nil && !slices.Contains(found.Listeners, fmt.Sprintf("%s %s %d", x.Transport, x.Address, x.Port)):
-		steps = append(steps, newStep(pool, want, provider.EffectAttach, "export", "--nqn", x.Subsystem, "--serial",
-			x.Serial(), "--nsid", strconv.Itoa(x.NSID()),
-			"--uuid", x.UUID(), "--transport", x.Transport, "--address", x.Address, "--port", strconv.Itoa(x.Port)))
+	case x != nil && !found.isExportedAs(x):
+		steps = append(steps, newStep(pool, want, provider.EffectAttach, "export", exportArgs(x)...))
 	}
 	return steps, nil
+}
+
+func (v volume) isExportedAs(x *provider.Export) bool {
+	hasHosts := v.AnyHost != x.Restrict && (v.AnyHost || slices.Equal(v.Hosts, x.AdmittedHosts()))
+	return hasHosts && slices.Contains(v.Listeners, fmt.Sprintf("%s %s %d", x.Transport, x.Address, x.Port))
+}
+
+func exportArgs(x *provider.Export) []string {
+	args := []string{"--nqn", x.Subsystem, "--serial", x.Serial(), "--nsid", strconv.Itoa(x.NSID()), "--uuid", x.UUID(),
+		"--transport", x.Transport, "--address", x.Address, "--port", strconv.Itoa(x.Port)}
+	if !x.Restrict {
+		return append(args, "--any-host")
+	}
+	for _, name := range x.AdmittedHosts() {
+		args = append(args, "--host", name)
+	}
+	return args
 }
 
 // PlanDelete unexports the volume and deletes it.

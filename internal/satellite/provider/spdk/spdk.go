@@ -57,6 +57,8 @@ type volume struct {
 	Name, NQN string
 	KiB       int64
 	Listeners []string
+	Hosts     []string
+	AnyHost   bool
 	Busy      bool
 }
 

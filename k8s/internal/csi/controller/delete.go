@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
@@ -12,7 +11,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
-	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
 // DeleteVolume deletes a volume and its data. If the volume has snapshots, they are kept, and so is its
@@ -57,7 +55,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return nil, rpcError(err, "cannot list the snapshots of volume %s", id)
 	}
 	if len(snaps) > 0 {
-		err = s.deleteKeepingSnapshots(ctx, id, replicas)
+		err = s.deleteKeepingSnapshots(ctx, id)
 	} else {
 		err = s.deleteDefinition(ctx, rd)
 	}
@@ -95,28 +93,17 @@ func (s *Server) deleteDefinition(ctx context.Context, rd v1.ResourceDefinition)
 	return nil
 }
 
-// deleteKeepingSnapshots deletes only the replicas of a volume. Diskless replicas are deleted first, because
-// they depend on the diskful replicas.
-func (s *Server) deleteKeepingSnapshots(ctx context.Context, id string, replicas []v1.Resource) error {
+// deleteKeepingSnapshots deletes only the replicas of a volume. It uses one request, so that all of them remain if
+// the device is opened meanwhile.
+func (s *Server) deleteKeepingSnapshots(ctx context.Context, id string) error {
 	// From here on the resource no longer counts as a volume, even if the remaining steps have to be retried.
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{
 		OverrideProps: map[string]string{propDeleted: "true"}, DeleteProps: []string{propCompleted, propStarted}})
 	if err != nil {
 		return rpcError(err, "cannot mark volume %s as deleted", id)
 	}
-	slices.SortStableFunc(replicas, func(a, b v1.Resource) int {
-		switch {
-		case topology.HasDisk(a) == topology.HasDisk(b):
-			return 0
-		case topology.HasDisk(b):
-			return -1
-		}
-		return 1
-	})
-	for _, r := range replicas {
-		if _, err := s.cfg.Client.Resources.Delete(ctx, id, r.NodeName); err != nil && !client.IsNotFound(err) {
-			return rpcError(err, "cannot delete volume %s on node %s", id, r.NodeName)
-		}
+	if _, err := s.cfg.Client.ResourceDefinitions.Truncate(ctx, id); err != nil && !client.IsNotFound(err) {
+		return rpcError(err, "cannot delete the replicas of volume %s", id)
 	}
 	return nil
 }

@@ -58,6 +58,8 @@ type Replica struct {
 	Node, Pool, Device string
 	Label              Label
 	InUse, HasDisk     bool
+	// TLS says how many connections are encrypted. It is empty if none is.
+	TLS string
 	// Modifiable means that the replica is not being deleted.
 	Modifiable bool
 	// AllocatedKiB is valid only if Measured is set.
@@ -151,6 +153,7 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 
 func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h health.Health) Replica {
 	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
+	out.TLS = describeTLS(w, r)
 	out.Modifiable = r.Deleting == nil && d.Deleting == nil
 	out.Missing, out.Reason, out.Correction = e.Missing,
 		e.Reason, e.Correction

@@ -11,7 +11,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -140,7 +140,7 @@ func combineResource(w *model.World, d *model.Definition, measured map[volumeKey
 			out.Volumes = append(out.Volumes,
 				v1.VolumeIO{Volume: v.Number, NodeIO: v1.NodeIO{Node: r.Node, StoragePool: v.Pool, IOUsage: usage}})
 			if usage.Application == nil {
-				missesUser = missesUser || r.DRBD == nil || snapshotting.MayBePrimary(w, r)
+				missesUser = missesUser || r.DRBD == nil || replica.MayBePrimary(w, r)
 				lostUser = lostUser || (!missesUser && wasInUse(w, r))
 			} else if !hasUser {
 				hasUser = usage.Application.ReadIOPS+usage.Application.WriteIOPS > 0 || wasInUse(w, r)

@@ -22,6 +22,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
@@ -280,7 +281,7 @@ func resourcesByNode(w *model.World, group string) (map[string][]string, error) 
 				continue
 			}
 			if _, hasSnapshot := s.OnNode(r.Node); !hasSnapshot && !snapshotting.IsReachable(w, r) {
-				if snapshotting.MayBePrimary(w, r) {
+				if replica.MayBePrimary(w, r) {
 					return nil, apierror.New(v1.FailNotConnected, "The snapshot was not created.").
 						Because("node '%s' uses resource '%s', and its satellite cannot be reached to suspend writes",
 							r.Node, r.Definition).

@@ -1,9 +1,7 @@
 package rollback
 
-// A process can open a device at any time, also after the safety snapshot has found it unused. Its writes would be
-// deleted with the old replica, so the rollback fails instead. To keep that cheap, all nodes first remove their
-// devices, and nothing is deleted before they have. A plain volume has no device other than its storage, so it can
-// still be opened afterwards; its node then refuses the deletion.
+// A process can open a device after the safety snapshot has found it unused. Its writes would be deleted with the old
+// replica, so the rollback fails instead; see replica.CheckStop.
 
 import (
 	"slices"
@@ -20,15 +18,11 @@ import (
 
 // advanceStopping deletes the replicas once no online node has their devices anymore.
 func advanceStopping(tx *model.Tx, d *model.Definition) {
-	isStopped := true
-	for r := range tx.Resources.Under(d.Name) {
-		if replica.IsOpen(tx.World, r) || snapshotting.MayBePrimary(tx.World, r) {
-			abandon(tx, d, openedError(d, usingNode(tx.World, r)))
-			return
-		}
-		isStopped = isStopped && (!tx.Online(r.Node) || hasStopped(tx.World, r)) && !isUnknown(tx.World, r.Node)
+	stop := replica.CheckStop(tx.World, tx.Resources.AppendUnder(nil, d.Name))
+	if stop.OpenOn != "" {
+		abandon(tx, d, openedError(d, stop.OpenOn))
 	}
-	if !isStopped {
+	if !stop.IsComplete {
 		return
 	}
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Snapshot)
@@ -62,36 +56,6 @@ func checkRemoval(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition
 	return quota.Check(trial)
 }
 
-// usingNode returns the node that uses a resource. The node of r may only have refused to disconnect from it.
-func usingNode(w *model.World, r *model.Resource) string {
-	for o := range w.Resources.Under(r.Definition) {
-		if replica.IsInUse(w, o) || snapshotting.MayBePrimary(w, o) {
-			return o.Node
-		}
-	}
-	return r.Node
-}
-
-// isUnknown reports whether a node has neither reported nor been found offline yet, as after a controller restart.
-func isUnknown(w *model.World, node string) bool {
-	if n, ok := w.Nodes.Get(node); ok && n.Evicted {
-		return false
-	}
-	st, known := w.NodeStatus.Get(node)
-	return !known || st.State == model.ConnConnected
-}
-
-// hasStopped accepts a failure only if there is no device to remove, or if the storage is missing, which may be the
-// reason for the rollback.
-func hasStopped(w *model.World, r *model.Resource) bool {
-	st, isFinished := replica.FinishedStatus(w, r)
-	if !isFinished || st.Progress != model.ProgressFailed {
-		return isFinished
-	}
-	isMissing := st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotFoundVolume.Number()
-	return isMissing || len(r.Stack) == 1
-}
-
 func openedError(d *model.Definition, node string) *apierror.Error {
 	return rollbackError(d, &model.SnapshotDefinition{Name: d.Rollback.Snapshot}, v1.FailInUse,
 		"it has been opened on node '"+node+"' since the command started",
@@ -119,7 +83,7 @@ func abandon(tx *model.Tx, d *model.Definition, failure *apierror.Error) {
 // Whatever has been deleted by then returns from the safety snapshot.
 func keepOpenedDisks(tx *model.Tx, d *model.Definition) error {
 	opened := slices.DeleteFunc(slices.Collect(tx.Resources.Under(d.Name)), func(r *model.Resource) bool {
-		return r.Deleting == nil || len(r.Stack) > 1 || !hasRefused(tx.World, r)
+		return r.Deleting == nil || !replica.HasRefusedDeletion(tx.World, r)
 	})
 	safety, ok := tx.Snapshots.Get(d.Name, d.Rollback.SafetySnapshot)
 	// A cancellation is the user's consent to the loss of later writes.
@@ -144,12 +108,6 @@ func keepOpenedDisks(tx *model.Tx, d *model.Definition) error {
 	rollback.Snapshot, next.Rollback = safety.Name, &rollback
 	tx.PutDefinition(&next)
 	return nil
-}
-
-// hasRefused reports whether a node could not delete a replica for more than a moment, because it is open.
-func hasRefused(w *model.World, r *model.Resource) bool {
-	st, isFinished := replica.FinishedStatus(w, r)
-	return isFinished && st.Progress == model.ProgressFailed && replica.IsOpen(w, r)
 }
 
 // undelete cancels the deletion of a plain replica. Its node restores the volumes that it no longer has.

@@ -124,7 +124,7 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 // openedOn returns a node on which a replica that the rollback deletes may be open, or "".
 func openedOn(w *model.World, d *model.Definition) string {
 	for r := range w.Resources.Under(d.Name) {
-		if r.Deleting != nil && (replica.IsOpen(w, r) || snapshotting.MayBePrimary(w, r)) {
+		if r.Deleting != nil && (replica.IsOpen(w, r) || replica.MayBePrimary(w, r)) {
 			return r.Node
 		}
 	}

@@ -98,7 +98,7 @@ func rollbackError(d *model.Definition, s *model.SnapshotDefinition, code v1.Cod
 func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefinition, r *model.Resource) error {
 	_, hasSnapshot := s.OnNode(r.Node)
 	switch {
-	case replica.IsInUse(w, r), snapshotting.MayBePrimary(w, r):
+	case replica.IsInUse(w, r), replica.MayBePrimary(w, r):
 		return rollbackError(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'",
 			"Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").
 			Ref("Node", r.Node)

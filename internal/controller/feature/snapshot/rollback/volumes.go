@@ -20,7 +20,7 @@ func alignVolumes(tx *model.Tx, name string, s *model.SnapshotDefinition) (*mode
 		v, existed := volumeOf(s, vd.Number)
 		switch {
 		case existed:
-			vd.Deleting, vd.Gross = nil, v.Gross
+			vd.Deleting, vd.Stopping, vd.Gross = nil, false, v.Gross
 			vd.SizeKiB, vd.MinSizeKiB = max(vd.SizeKiB, v.SizeKiB), max(vd.MinSizeKiB, v.MinSizeKiB)
 		case vd.Deleting == nil:
 			vd.Deleting = &tx.Now

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -71,20 +69,3 @@ func Abort(tx *model.Tx, s *model.SnapshotDefinition) {
 
 // IsReachable reports whether the satellite of a replica is online.
 func IsReachable(w *model.World, r *model.Resource) bool { return w.Online(r.Node) }
-
-// MayBePrimary reports whether a replica whose satellite is offline may be in use: an online peer is
-// connected to it and does not see it as Secondary.
-func MayBePrimary(w *model.World, r *model.Resource) bool {
-	for _, o := range replica.Replicas(w, r.Definition) {
-		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-		if !ok || st.DRBD == nil || !w.Online(o.Node) {
-			continue
-		}
-		for _, l := range st.DRBD.Links {
-			if model.Key(l.Peer) == model.Key(r.Node) && l.State == drbd.Connected && l.Role != drbd.RoleSecondary {
-				return true
-			}
-		}
-	}
-	return false
-}

@@ -37,6 +37,11 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 		f.StringVar(value, option, "", "")
 	}
 	f.IntVar(&x.nsid, "nsid", 0, "")
+	f.BoolVar(&x.anyHost, "any-host", false, "")
+	f.Func("host", "", func(name string) error {
+		x.hosts = append(x.hosts, name)
+		return nil
+	})
 	if err := f.Parse(args[1:]); err != nil {
 		return err
 	}

@@ -40,6 +40,9 @@ type volume struct {
 	// "transport address port".
 	NQN       string
 	Listeners []string
+	// Hosts, which is sorted, may connect to the subsystem, or every host if AnyHost is set.
+	Hosts   []string
+	AnyHost bool
 	// Busy reports that another SPDK component has claimed the volume.
 	Busy bool
 }
@@ -83,7 +86,8 @@ func (e Endpoint) list(ctx context.Context, store string, out io.Writer) error {
 
 func describe(name string, b bdev, subsystems []subsystem) volume {
 	s, nsid := findExport(subsystems, b)
-	v := volume{Name: name, KiB: b.kib(), NQN: s.NQN, Busy: b.Claimed && nsid == 0}
+	v := volume{Name: name, KiB: b.kib(), NQN: s.NQN, Hosts: s.hostNames(), AnyHost: s.AnyHost,
+		Busy: b.Claimed && nsid == 0}
 	for _, l := range s.Listeners {
 		v.Listeners = append(v.Listeners, l.String())
 	}

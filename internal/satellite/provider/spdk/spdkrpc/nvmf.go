@@ -27,10 +27,16 @@ type subsystem struct {
 	Serial     string     `json:"serial_number"`
 	Model      string     `json:"model_number"`
 	Listeners  []listener `json:"listen_addresses"`
-	Namespaces []struct {
-		NSID int
-		Bdev string `json:"bdev_name"`
-	}
+	AnyHost    bool       `json:"allow_any_host"`
+	Hosts      []host
+	Namespaces []namespace
+}
+
+type host struct{ NQN string }
+
+type namespace struct {
+	NSID int
+	Bdev string `json:"bdev_name"`
 }
 
 // export is a desired namespace and its subsystem.
@@ -38,6 +44,9 @@ type export struct {
 	listener
 	nqn, serial, uuid string
 	nsid              int
+	// hosts may connect, or every host if anyHost is set.
+	hosts   []string
+	anyHost bool
 }
 
 func (e Endpoint) subsystems(ctx context.Context) (all []subsystem, err error) {
@@ -58,7 +67,7 @@ func findExport(all []subsystem, b bdev) (subsystem, int) {
 	return subsystem{}, 0
 }
 
-// export creates the subsystem, namespace, transport and listener if they are missing.
+// export creates the subsystem, namespace, transport and listener if they are missing, and selects the hosts.
 func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	b, err := e.bdev(ctx, alias)
 	if err != nil {
@@ -68,9 +77,15 @@ func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	if err != nil {
 		return err
 	}
+	// One host that cannot be admitted must not keep the others from their data.
+	return errors.Join(e.admit(ctx, s, x), e.serve(ctx, s, b, x))
+}
+
+// serve adds the namespace and the listener to a subsystem.
+func (e Endpoint) serve(ctx context.Context, s subsystem, b bdev, x export) error {
 	if _, nsid := findExport([]subsystem{s}, b); nsid == 0 {
-		namespace := params{"bdev_name": b.Name, "nsid": x.nsid, "uuid": x.uuid}
-		if err := e.call(ctx, "nvmf_subsystem_add_ns", params{"nqn": x.nqn, "namespace": namespace}, nil); err != nil {
+		ns := params{"bdev_name": b.Name, "nsid": x.nsid, "uuid": x.uuid}
+		if err := e.call(ctx, "nvmf_subsystem_add_ns", params{"nqn": x.nqn, "namespace": ns}, nil); err != nil {
 			return err
 		}
 	}
@@ -101,11 +116,11 @@ func (e Endpoint) ensureSubsystem(ctx context.Context, x export) (subsystem, err
 	}
 	i := slices.IndexFunc(all, func(s subsystem) bool { return s.NQN == x.nqn })
 	if i < 0 {
-		return subsystem{}, e.call(ctx, "nvmf_create_subsystem", params{
+		return subsystem{AnyHost: x.anyHost}, e.call(ctx, "nvmf_create_subsystem", params{
 			"nqn":            x.nqn,
 			"serial_number":  x.serial,
 			"model_number":   modelNumber,
-			"allow_any_host": true,
+			"allow_any_host": x.anyHost,
 		}, nil)
 	}
 	if all[i].Serial != x.serial {

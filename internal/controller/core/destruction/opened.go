@@ -1,0 +1,97 @@
+package destruction
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// kindDeletion is the kind of the operation that records a failed deletion.
+const kindDeletion = "deletion"
+
+// HasLastCopy reports whether data is lost with a replica, because no disk that remains replicates it.
+func HasLastCopy(w *model.World, r *model.Resource) bool {
+	return ownsDisk(r) && !slices.ContainsFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
+		return r.DRBD != nil && o.DRBD != nil && o.Diskless == model.Diskful && o.Deleting == nil
+	})
+}
+
+// checkOfflineUsers rejects the loss of data that a node uses while its satellite is offline.
+func checkOfflineUsers(w *model.World, a act) error {
+	if a.kind != kindResource && (a.kind != kindDisk || !HasLastCopy(w, a.replica)) {
+		return nil
+	}
+	for r := range w.Resources.Under(a.Resource) {
+		if !w.Online(r.Node) && replica.MayBePrimary(w, r) {
+			return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", r.Definition, r.Node).
+				Because("the satellite is offline, but its peers see the node as Primary").Fix(fixInUse).
+				Ref("RscDfn", r.Definition).Ref("Node", r.Node)
+		}
+	}
+	return nil
+}
+
+const fixInUse = "Unmount it or stop the application that uses it, then repeat the command."
+
+// RecordOpened records that a deletion was canceled because of an open device. Its request may have ended long ago.
+// It returns the recorded error.
+func RecordOpened(tx *model.Tx, resource, node string) *apierror.Error {
+	failure := apierror.New(v1.FailInUse, "The deletion was canceled, because resource '%s' is in use.", resource).
+		Because("it has been opened on node '%s' since the command started", node).Fix(fixInUse).
+		Ref("RscDfn", resource).Ref("Node", node)
+	tx.PutOperation(&model.Operation{ID: tx.NewUUID(), Kind: kindDeletion, Subject: resource,
+		Resources: []string{resource}, Requester: tx.Actor, Rev: tx.Rev, Started: tx.Now, Ended: &tx.Now,
+		Problem: new(failure.RC())})
+	return failure
+}
+
+// FindOpened returns the record of RecordOpened for a deletion that was pending in an earlier state, or nil.
+func FindOpened(earlier, now *model.World, resource string) *model.Operation {
+	d, ok := earlier.Definitions.Get(resource)
+	if !ok {
+		return nil
+	}
+	replicas := earlier.Resources.AppendUnder(nil, d.Name)
+	isPending := slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Deleting != nil }) ||
+		slices.ContainsFunc(replicas, func(r *model.Resource) bool { return r.Deleting != nil })
+	if !isPending {
+		return nil
+	}
+	for op := range now.Operations.All {
+		if op.Kind != kindDeletion || op.Subject != d.Name {
+			continue
+		}
+		if _, isOld := earlier.Operations.Get(op.ID); !isOld {
+			return op
+		}
+	}
+	return nil
+}
+
+// AssumeStopped returns the state in which the nodes have removed the devices of a deletion. It is used for plans.
+func AssumeStopped(w *model.World, resources []string) *model.World {
+	tx := w.Begin(model.Env{})
+	for _, name := range resources {
+		d, ok := w.Definitions.Get(name)
+		if !ok {
+			continue
+		}
+		for _, vd := range d.Volumes {
+			if vd.Stopping {
+				vd.Stopping = false
+				tx.PutVolumeDefinition(name, vd)
+			}
+		}
+		for r := range w.Resources.Under(name) {
+			if r.Stopping {
+				next := *r
+				next.Stopping = false
+				tx.PutResource(&next)
+			}
+		}
+	}
+	return tx.World
+}

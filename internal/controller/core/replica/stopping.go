@@ -1,0 +1,119 @@
+package replica
+
+// A process can open a device at any time, also after a request has found it unused, and its writes would be destroyed
+// once it closes the device. Deletions and rollbacks therefore have the nodes remove the devices first, and grant no
+// destruction before CheckStop allows it.
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Stop is the progress of removing devices.
+type Stop struct {
+	// OpenOn is a node that uses a device, which means that the destruction must be given up. It may be empty.
+	OpenOn string
+	// IsComplete means that no online node has a device anymore.
+	IsComplete bool
+}
+
+// CheckStop returns the progress of replicas that are being stopped entirely.
+func CheckStop(w *model.World, replicas []*model.Resource) Stop {
+	return checkStop(w, replicas, func(r *model.Resource, st *model.ResourceStatus) bool {
+		// Without DRBD, whatever has failed leaves the other nodes' data as it is. Missing storage has no device, and
+		// may be the reason for the request.
+		mayFail := r.DRBD == nil || r.Created == nil || hasProblem(st, v1.FailNotFoundVolume)
+		return mayFail && st.Progress == model.ProgressFailed
+	})
+}
+
+// CheckVolumeStop returns the progress of replicas that keep their other volumes, which may wait or have failed.
+func CheckVolumeStop(w *model.World, replicas []*model.Resource) Stop {
+	return checkStop(w, replicas, func(*model.Resource, *model.ResourceStatus) bool { return true })
+}
+
+// checkStop asks isHarmless about a replica that has failed, or that waits for something.
+func checkStop(
+	w *model.World, replicas []*model.Resource, isHarmless func(*model.Resource, *model.ResourceStatus) bool,
+) Stop {
+	out := Stop{IsComplete: true}
+	for _, r := range replicas {
+		if node := userKnownTo(w, r); node != "" {
+			return Stop{OpenOn: node}
+		}
+		switch st, ok := CurrentStatus(w, r); {
+		case !w.Online(r.Node):
+			out.IsComplete = out.IsComplete && !IsNodeUndecided(w, r.Node)
+		case !ok || (st.Progress == model.ProgressWorking && !st.Waiting):
+			out.IsComplete = false
+		case hasProblem(st, v1.FailInUse):
+			return Stop{OpenOn: r.Node}
+		case st.Progress != model.ProgressReady && !isHarmless(r, st):
+			out.IsComplete = false
+		}
+	}
+	return out
+}
+
+// userKnownTo returns a node on which, as far as the node of r can tell, the resource may be written to.
+func userKnownTo(w *model.World, r *model.Resource) string {
+	if !w.Online(r.Node) {
+		if MayBePrimary(w, r) {
+			return r.Node
+		}
+		return ""
+	}
+	st, ok := CurrentStatus(w, r)
+	switch {
+	case !ok:
+		return ""
+	case st.DRBD == nil:
+		// udev opens devices briefly at any time. DRBD tells that from a writer, and reports it only if it lasts.
+		if r.DRBD == nil && IsInUse(w, r) {
+			return r.Node
+		}
+		return ""
+	case st.DRBD.Role == drbd.RolePrimary:
+		return r.Node
+	}
+	for _, l := range st.DRBD.Links {
+		if l.State == drbd.Connected && l.Role == drbd.RolePrimary {
+			return l.Peer
+		}
+	}
+	return ""
+}
+
+// HasRefusedDeletion reports whether a plain volume has been open for more than a moment although its node may destroy
+// it. That remains possible after a stop, because some pools cannot remove a device without its data.
+func HasRefusedDeletion(w *model.World, r *model.Resource) bool {
+	if len(r.Stack) > 1 || !IsInUse(w, r) {
+		return false
+	}
+	st, isFinished := FinishedStatus(w, r)
+	return isFinished && hasProblem(st, v1.FailInUse)
+}
+
+// IsNodeUndecided reports whether a node has neither reported nor been found offline yet, as after a controller
+// restart. An evicted node is never asked.
+func IsNodeUndecided(w *model.World, node string) bool {
+	if n, ok := w.Nodes.Get(node); ok && n.Evicted {
+		return false
+	}
+	st, known := w.NodeStatus.Get(node)
+	return !known || st.State == model.ConnConnected
+}
+
+// IsStopping reports whether a deletion or a rollback waits for nodes to remove devices.
+func IsStopping(w *model.World, d *model.Definition) bool {
+	return (d.Rollback != nil && d.Rollback.Stopping) ||
+		slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Stopping }) ||
+		slices.ContainsFunc(w.Resources.AppendUnder(nil, d.Name), func(r *model.Resource) bool { return r.Stopping })
+}
+
+func hasProblem(st *model.ResourceStatus, code v1.Code) bool {
+	return st.Problem != nil && st.Problem.RetCode.Number() == code.Number()
+}
