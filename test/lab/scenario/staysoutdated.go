@@ -15,7 +15,7 @@ func staysOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.spawnFilled(ctx, t, threeReplicaGroup, "vol")
 	device := c.device(ctx, t, one, "vol")
 	noError(t, two.KillDaemon(ctx, vm.BinarySatellite))
-	mustShell(ctx, t, two, "drbdadm outdate vol")
+	mustShell(ctx, t, two, "drbdsetup outdate "+device)
 	want := mustShell(ctx, t, one, "drbdadm primary vol; head -c 16M /dev/urandom >/run/fill\n"+
 		"dd if=/run/fill bs=1M oflag=direct status=none of="+device+"; sha256sum </run/fill")
 	if out := mustShell(ctx, t, two, "drbdsetup status vol"); !strings.Contains(out, " disk:Outdated") {
