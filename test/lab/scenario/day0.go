@@ -166,7 +166,7 @@ func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
 	small, v := sparseVolume{"small", 1 << 10}, sparseVolume{"vol", 1 << 20}
 	reference := c.addDiskWithFaults(ctx, t, small)
 	c.removeSparse(ctx, t, small)
-	speed.AtMost(t, "1 TiB relative to 1 GiB, with a writer and power cuts", c.addDiskWithFaults(ctx, t, v)/reference, 2)
+	speed.AtMost(t, "1 TiB relative to 1 GiB, with faults", c.addDiskWithFaults(ctx, t, v)/reference, 2)
 
 	want := v.checksum(ctx, t, n1, "/dev/vg/vol_00000")
 	for _, n := range []*vm.Node{n1, n2} {

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// staysOutdated produces a disk that is Outdated although it is connected to the Primary. DRBD 9.3.3 gets there by
-// itself, but rarely, when another node reconnects during writes.
+// staysOutdated produces a disk that is Outdated although it is connected to the Primary. DRBD 9.3.3 leaves one,
+// rarely, when another node reconnects during writes.
 func staysOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, one, two := bringUpReplicated(ctx, t, l), l.Node(1), l.Node(2)
 	c.spawnFilled(ctx, t, threeReplicaGroup, "vol")
@@ -19,7 +19,7 @@ func staysOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	want := mustShell(ctx, t, one, "drbdadm primary vol; head -c 16M /dev/urandom >/run/fill\n"+
 		"dd if=/run/fill bs=1M oflag=direct status=none of="+device+"; sha256sum </run/fill")
 	if out := mustShell(ctx, t, two, "drbdsetup status vol"); !strings.Contains(out, " disk:Outdated") {
-		t.Fatalf("DRBD has repaired the disk by itself:\n%s", out)
+		t.Fatalf("the disk is not Outdated without its satellite:\n%s", out)
 	}
 	noError(t, two.StartSatellite(ctx))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)

@@ -56,7 +56,8 @@ func (p *planner) flushResyncs() error {
 			if isExternal {
 				argv = append(argv, v.MetaPath)
 			}
-			p.addCommand(provider.EffectModify, fmt.Sprintf("flush the resynced blocks of volume %d", v.Number), argv...)
+			why := fmt.Sprintf("flush the resynced blocks of volume %d", v.Number)
+			p.addCommand(provider.EffectModify, why, argv...)
 			p.removeResyncRecord(v.Number)
 		}
 	}

@@ -50,8 +50,9 @@ func newCluster(t *testing.T) cluster {
 	}
 	key, err := x509.MarshalPKCS8PrivateKey(c.certificates["n1"].PrivateKey)
 	check(t, err)
-	c.n1 = &Credentials{KeyPath: writePEM(t, "PRIVATE KEY", key), CertificatePath: writePEM(t, "CERTIFICATE", c.der("n1")),
-		TrustPath: writePEM(t, "CERTIFICATE", c.der("n1"), c.der("n2"), c.der("n3"))}
+	c.n1 = &Credentials{KeyPath: writePEM(t, "PRIVATE KEY", key),
+		CertificatePath: writePEM(t, "CERTIFICATE", c.der("n1")),
+		TrustPath:       writePEM(t, "CERTIFICATE", c.der("n1"), c.der("n2"), c.der("n3"))}
 	return c
 }
 
@@ -157,7 +158,8 @@ func TestKernelCanContinueTheSession(t *testing.T) {
 
 func TestOnlyTheExpectedPeerIsAccepted(t *testing.T) {
 	c, foreign := newCluster(t), newCluster(t)
-	stolen := tls.Certificate{Certificate: c.certificates["n2"].Certificate, PrivateKey: c.certificates["n3"].PrivateKey}
+	stolen := tls.Certificate{Certificate: c.certificates["n2"].Certificate,
+		PrivateKey: c.certificates["n3"].PrivateKey}
 	for name, peer := range map[string]struct {
 		certificate tls.Certificate
 		maxVersion  uint16
