@@ -38,6 +38,9 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 	if hasLostLoneDisk(tx, d) {
 		return []*model.Resource{successor(tx.World, disks)}
 	}
+	if ahead := diskBesideRevived(tx, d, disks); ahead != nil {
+		return []*model.Resource{ahead}
+	}
 	if only != nil && !mayBeBehind(tx, d, only) {
 		return []*model.Resource{only}
 	}
@@ -54,6 +57,23 @@ func newLoneDisks(tx *model.Tx, d *model.Definition, only *model.Resource) []*mo
 		return []*model.Resource{last}
 	}
 	return nil
+}
+
+// diskBesideRevived returns the disk that has run without quorum, if the transaction has canceled the deletion of all
+// others. Otherwise, it returns nil.
+func diskBesideRevived(tx *model.Tx, d *model.Definition, disks []*model.Resource) *model.Resource {
+	stayed := slices.DeleteFunc(slices.Clone(disks), func(r *model.Resource) bool {
+		old, existed := tx.Base().Resources.Get(d.Name, r.Node)
+		isRevived := existed && old.UUID == r.UUID && membership.IsLeaving(old) && r.Deleting == nil
+		return isRevived && !replica.IsInUse(tx.World, r)
+	})
+	if len(stayed) != 1 || stayed[0].Inactive || d.Props[model.KeyQuorum] != drbd.QuorumOff {
+		return nil
+	}
+	if old, existed := tx.Base().Resources.Get(d.Name, stayed[0].Node); !existed || membership.IsLeaving(old) {
+		return nil
+	}
+	return stayed[0]
 }
 
 // hasLostLoneDisk reports whether the transaction has removed a lone disk before another disk had caught up with it.

@@ -30,8 +30,8 @@ func setDeletionDeferred(tx *model.Tx, r *model.Resource, deferred bool) {
 }
 
 // mustDeferDeletion reports whether the deletion of a replica has to wait, because no remaining replica is
-// known to have its data or because another node's quorum depends on its vote. It never waits if the entire
-// definition is being deleted.
+// known to have its data, because another node's quorum depends on its vote, or because its disk runs on without a
+// satellite. It never waits if the entire definition is being deleted.
 func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
 	if r.Deleting == nil || d.Deleting != nil {
 		return false
@@ -47,9 +47,14 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 		return false
 	}
 	others, volumes := remainingDiskful(tx, r), volumesWithData(d, r)
-	if len(others) == 0 || len(volumes) == 0 || slices.ContainsFunc(others, func(o *model.Resource) bool {
-		return hasAllData(tx, r, o, volumes)
-	}) {
+	if len(others) == 0 || len(volumes) == 0 {
+		return false
+	}
+	// Such a disk keeps its configuration. If the others stopped counting it, both sides of a partition could write.
+	if replica.RunsWithoutSatellite(tx.World, r) {
+		return true
+	}
+	if slices.ContainsFunc(others, func(o *model.Resource) bool { return hasAllData(tx, r, o, volumes) }) {
 		return false
 	}
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)

@@ -31,6 +31,7 @@ func stopBeforeDeletion(tx *model.Tx, d *model.Definition) {
 	advanceReplicaStop(tx, d.Name)
 	advanceVolumeStop(tx, d.Name)
 	keepRefusedVolumes(tx, d.Name)
+	keepOpenedReplicas(tx, d.Name)
 }
 
 func hasDeletion(tx *model.Tx, d *model.Definition) bool {
@@ -171,7 +172,7 @@ func advanceVolumeStop(tx *model.Tx, definition string) {
 		case stop.OpenOn != "":
 			vd.Deleting = nil
 			_ = destruction.RecordOpened(tx, d.Name, stop.OpenOn)
-		case !stop.IsComplete && tx.Now.Sub(*vd.Deleting) < volumeStopTimeout:
+		case !stop.IsComplete && (tx.Now.Sub(*vd.Deleting) < volumeStopTimeout || awaitsFirstReports(tx, d)):
 			continue
 		}
 		vd.Stopping = false
@@ -199,6 +200,23 @@ func keepRefusedVolumes(tx *model.Tx, definition string) {
 				tx.PutVolumeDefinition(definition, vd)
 				_ = destruction.RecordOpened(tx, definition, r.Node)
 			}
+		}
+	}
+}
+
+// keepOpenedReplicas cancels the deletion of a single DRBD replica that is in use again. Its peers would not let it
+// reconnect, so its I/O would stop, or its later writes would be deleted with it.
+func keepOpenedReplicas(tx *model.Tx, definition string) {
+	d, _ := tx.Definitions.Get(definition)
+	for _, r := range replicas(tx, definition) {
+		isSingle := d.Deleting == nil && r.DRBD != nil && r.Deleting != nil && !r.Stopping
+		isGivenUp := membership.IsLeaving(r) || !tx.Online(r.Node)
+		if !isSingle || !isGivenUp || !replica.IsOpenedAgain(tx.World, r) {
+			continue
+		}
+		if kept, err := replica.CancelDeletion(tx, d, r); err == nil {
+			tx.PutResource(kept)
+			_ = destruction.RecordOpened(tx, definition, r.Node)
 		}
 	}
 }

@@ -174,23 +174,30 @@ func MigrationTarget(rs []*model.Resource, node string) *model.Resource {
 	return nil
 }
 
-// IsInUse reports whether the device of r is known to be in use.
+// IsInUse reports whether the device of r is known to be in use. If its satellite is offline, the peers know that.
 func IsInUse(w *model.World, r *model.Resource) bool {
+	if !w.Online(r.Node) {
+		return isSeenAs(w, r, func(role string) bool { return role == drbd.RolePrimary })
+	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	reportedInUse := ok && st.InUse != nil && *st.InUse
-	return reportedInUse && w.Online(r.Node)
+	return ok && st.InUse != nil && *st.InUse
 }
 
 // MayBePrimary reports whether a replica whose satellite is offline may be in use: an online peer is
 // connected to it and does not see it as Secondary.
 func MayBePrimary(w *model.World, r *model.Resource) bool {
+	return isSeenAs(w, r, func(role string) bool { return role != drbd.RoleSecondary })
+}
+
+// isSeenAs reports whether an online peer is connected to r, and sees it in a matching role.
+func isSeenAs(w *model.World, r *model.Resource, matches func(role string) bool) bool {
 	for _, o := range Replicas(w, r.Definition) {
 		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
 		if !ok || st.DRBD == nil || !w.Online(o.Node) {
 			continue
 		}
 		for _, l := range st.DRBD.Links {
-			if model.Key(l.Peer) == model.Key(r.Node) && l.State == drbd.Connected && l.Role != drbd.RoleSecondary {
+			if model.Key(l.Peer) == model.Key(r.Node) && l.State == drbd.Connected && matches(l.Role) {
 				return true
 			}
 		}
@@ -381,6 +388,22 @@ func isRetainingDisk(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	diskRetained := ok && st.DRBD != nil && st.DRBD.DiskKept
 	return diskRetained && st.Fingerprint == desired.Resource(w, r).Fingerprint
+}
+
+// RunsWithoutSatellite reports whether the node of r has been found offline, although a peer is connected to it.
+func RunsWithoutSatellite(w *model.World, r *model.Resource) bool {
+	return !w.Online(r.Node) && !IsNodeUndecided(w, r.Node) && isConnectedToAnyPeer(w, r)
+}
+
+// MayWriteUnseen reports whether the disk of r may be getting writes that no other node knows of, because its node is
+// offline and needs no quorum. An eviction gives such writes up.
+func MayWriteUnseen(w *model.World, r *model.Resource) bool {
+	d, isDefined := w.Definitions.Get(r.Definition)
+	if !isDefined || r.DRBD == nil || w.Online(r.Node) || !HasActiveDisk(r) || IsIncomplete(w, r) {
+		return false
+	}
+	quorum, _ := w.Prop(d, KeyQuorum)
+	return quorum == drbd.QuorumOff
 }
 
 // IsConfirmedDisconnected reports whether at least one peer has reported its DRBD state and no peer is

@@ -87,6 +87,16 @@ func userKnownTo(w *model.World, r *model.Resource) string {
 	return ""
 }
 
+// IsOpenedAgain reports whether the node of r uses it despite its current instruction. If the satellite is offline, the
+// peers know that.
+func IsOpenedAgain(w *model.World, r *model.Resource) bool {
+	if !w.Online(r.Node) {
+		return IsInUse(w, r)
+	}
+	st, ok := CurrentStatus(w, r)
+	return ok && hasProblem(st, v1.FailInUse) && IsInUse(w, r)
+}
+
 // HasRefusedDeletion reports whether a plain volume has been open for more than a moment although its node may destroy
 // it. That remains possible after a stop, because some pools cannot remove a device without its data.
 func HasRefusedDeletion(w *model.World, r *model.Resource) bool {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -33,6 +34,8 @@ type Layer struct {
 	// scanCount is the number of scans that have started.
 	scanCount int
 	stalls    stallTimes
+	// stopEnds maps resource names to the time when the stop of their volumes ends.
+	stopEnds map[string]time.Time
 	// restarts maps resource names to the last restart request that was carried out.
 	restarts       map[string]int64
 	reconnects     reconnectTimes
@@ -68,8 +71,8 @@ var (
 // run as handlers in addition to those of drbd-utils.
 func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
-		lostDay0Bitmaps: map[markedVolume]bool{},
-		marks:           map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
+		lostDay0Bitmaps: map[markedVolume]bool{}, stopEnds: map[string]time.Time{},
+		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
 		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{},
 		resyncEnds: newResyncEnds(), hostLock: semaphore.NewWeighted(1)}
 }

@@ -101,7 +101,7 @@ func buildDesiredState(in layer.Input, scanned *scanResult, found *probeResult, 
 		w.Meta[v.Number] = meta
 	}
 	w.Resource.extendPromotionTimeout()
-	w.Resource.preventOpening(r, scanned.states[r.Name])
+	w.Resource.preventOpening(r, scanned.states[r.Name], found.stopTimeLeft == 0)
 	return w, nil
 }
 

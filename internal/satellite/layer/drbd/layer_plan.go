@@ -53,6 +53,9 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		return layer.Output{}, err
 	}
 	out.Waiting = append(out.Waiting, waiting...)
+	if left := probed.stopTimeLeft; left > 0 {
+		out.RescanAfter = min(cmp.Or(out.RescanAfter, left), left)
+	}
 	if out.Restarts && !in.Preview {
 		l.recordRestart(in.Resource)
 	}

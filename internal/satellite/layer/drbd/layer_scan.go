@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -84,6 +85,8 @@ type probeResult struct {
 	awaitsDiskEvent bool
 	// stalls lists the DRBD operations that have exceeded their timeout.
 	stalls []Stall
+	// stopTimeLeft is how long volumes that are stopped stay so.
+	stopTimeLeft time.Duration
 	// zeroingRecords contains, by volume number, the record of the range that was zeroed for a resize.
 	zeroingRecords map[int][]byte
 	// resyncRecords is that of ObservedState.
@@ -135,6 +138,7 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 	// This comes first, so that an event that arrives in between is not missed.
 	p.awaitsDiskEvent = !disksUnused && l.awaitsDiskEvent(in.Resource.Name, state)
 	p.failedDisks = l.unhandledFailures(in, scanned, disksUnused)
+	p.stopTimeLeft = l.stopTimeLeft(in.Resource)
 	p.stalls = l.expiredStalls(in.Resource.Name, state)
 	p.verifyLogs = readVerifyLogs(ctx, h, &state)
 	nothingToAttach := disksUnused || len(p.failedDisks) > 0 || me.Diskless
