@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/explain"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -30,13 +31,14 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 		return offlineOutcome(w, r, res)
 	}
 	st, _ := w.ResourceStatus.Get(r.definition, r.node)
+	waitsForOfflineDisk := replica.OfflineSoleDisk(w, res) != ""
 	switch p := progressOf(w, r); {
 	case p == model.ProgressFailed && st != nil && st.Problem != nil:
 		rc := *st.Problem
 		rc.Message = "On node '" + r.node + "': " + rc.Message
 		rc.ObjRefs = objRefsOf(r)
 		return rc
-	case p == model.ProgressReady:
+	case p == model.ProgressReady && !waitsForOfflineDisk:
 		return v1.ApiCallRc{
 			RetCode: v1.Modified,
 			Message: "Node '" + r.node + "' has applied the change to resource '" + r.definition + "'.",
@@ -58,7 +60,7 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 	}
 	deletionBlocked := res.Deleting != nil &&
 		(res.Stopping || len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
-	if !timedOut && !deletionBlocked {
+	if !timedOut && !deletionBlocked && !waitsForOfflineDisk {
 		rc.Message = "The change to " + name + " was interrupted."
 	}
 	return rc

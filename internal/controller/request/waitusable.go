@@ -80,7 +80,8 @@ func runningReplicas(w *model.World, refs []replicaRef) (out []*model.Resource) 
 		r, exists := w.Resources.Get(ref.definition, ref.node)
 		st, isKnown := w.ResourceStatus.Get(ref.definition, ref.node)
 		isRunning := isKnown && st.Progress != model.ProgressFailed && w.Online(ref.node)
-		if exists && r.Deleting == nil && isRunning && len(disksOf(w, ref.definition)) > 0 {
+		isRunning = isRunning && exists && replica.OfflineSoleDisk(w, r) == ""
+		if isRunning && r.Deleting == nil && len(disksOf(w, ref.definition)) > 0 {
 			out = append(out, r)
 		}
 	}

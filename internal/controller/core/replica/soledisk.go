@@ -55,6 +55,21 @@ func IsSecondDiskVote(w *model.World, r *model.Resource) bool {
 	return isNewDisk(r) && soleDisk(w, r.Definition) != nil
 }
 
+// OfflineSoleDisk returns the node of the sole disk if the requested disk of r waits for it to come online, or "".
+func OfflineSoleDisk(w *model.World, r *model.Resource) string {
+	if r.Toggle != model.ToggleAddRequested || !isNewDisk(r) {
+		return ""
+	}
+	sole := soleDisk(w, r.Definition)
+	if sole == nil || w.Online(sole.Node) {
+		return ""
+	}
+	if from, _ := AwaitedConnection(w, r); from == "" && NodeWithoutQuorumSetting(w, r) == "" {
+		return ""
+	}
+	return sole.Node
+}
+
 // AwaitedConnection returns two nodes that must connect before the new disk of r counts beside a sole disk. The first
 // has the sole disk. The second is that of r, or that of a third vote, because a majority of two is both. Both results
 // are empty if nothing is missing.

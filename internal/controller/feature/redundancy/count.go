@@ -105,6 +105,7 @@ func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]
 	if has := replica.EventualDiskfulCount(tx.World, d.Name); has > 0 && has < want {
 		return placement.Autoplace(tx, trace, d.Name, nil, nil)
 	}
+	cancelSurplusRequests(tx, d, want)
 	for want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) > want {
 		if out := Meet(tx, countNeeds(tx.World, d)); len(out.Log) == 0 {
 			b := cmp.Or(out.blockers[d.Name], &replica.Blocker{Cause: "they are in use or changing"})
@@ -116,4 +117,21 @@ func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]
 		}
 	}
 	return nil, nil
+}
+
+// cancelSurplusRequests gives up surplus disks that have not been created yet. Those of moves replace another disk.
+func cancelSurplusRequests(tx *model.Tx, d *model.Definition, want int) {
+	if want == 0 || d.Moves != nil {
+		return
+	}
+	for _, r := range slices.Backward(replica.Replicas(tx.World, d.Name)) {
+		isWaiting := isOnlyRequested(r) && replica.WillBeDiskful(tx.World, r) && r.Props[replica.KeyMigrateFrom] == ""
+		switch {
+		case !isWaiting || replica.EventualDiskfulCount(tx.World, d.Name) <= want:
+		case isUsed(tx.World, r):
+			_, _ = replica.StartRemoveDisk(tx, r, model.DRBDDiskless) // that cannot fail for a disk without data
+		default:
+			replica.Delete(tx, r)
+		}
+	}
 }

@@ -204,8 +204,11 @@ func abandon(tx *model.Tx, d *model.Definition) {
 
 // mayBeLastCopy reports whether a new disk may have data that no other has. One that is only requested has none.
 func mayBeLastCopy(w *model.World, target *model.Resource) bool {
-	isOnlyRequested := target.Toggle == model.ToggleAddRequested && !target.MayHaveFormerDisk
-	return !isOnlyRequested && replica.OtherUpToDate(w, target.Definition, target.Node) == nil
+	return !isOnlyRequested(target) && replica.OtherUpToDate(w, target.Definition, target.Node) == nil
+}
+
+func isOnlyRequested(r *model.Resource) bool {
+	return r.Toggle == model.ToggleAddRequested && !r.MayHaveFormerDisk
 }
 
 func setPhase(tx *model.Tx, d *model.Definition, phase model.MovePhase) {

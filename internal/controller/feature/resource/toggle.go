@@ -329,7 +329,7 @@ func removeDisk(
 		Message: "The " + describe.ResourceName(d.Name, res.Node) + " is becoming diskless.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID},
 	}
-	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && replica.IsRemovingDisk(next) {
+	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && next.Toggle == model.ToggleRemoveRequested {
 		done.Details = "Its disk is kept until another replica is up to date."
 	}
 	return []v1.ApiCallRc{done}, nil

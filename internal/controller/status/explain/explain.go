@@ -240,7 +240,7 @@ func explainReplicaCount(w *model.World, d *model.Definition) []v1.Explanation {
 	e := v1.Explanation{
 		Object:   describe.DefinitionName(d.Name),
 		Desired:  diskfulReplicas(want),
-		Observed: diskfulReplicas(have),
+		Observed: observedDisks(w, d, have),
 	}
 	if have < want {
 		e.Missing, e.Correction = diskfulReplicas(want-have),
@@ -257,10 +257,24 @@ func explainOwnCount(w *model.World, d *model.Definition) []v1.Explanation {
 	return []v1.Explanation{{
 		Object:     "replica count of " + describe.DefinitionName(d.Name),
 		Desired:    diskfulReplicas(d.ReplicaCount),
-		Observed:   diskfulReplicas(replica.EventualDiskfulCount(w, d.Name)),
+		Observed:   observedDisks(w, d, replica.EventualDiskfulCount(w, d.Name)),
 		Reason:     "it has a count of its own, which overrides the place count of resource group '" + d.Group + "'",
 		Correction: "'resource-definition modify " + d.Name + " --replica-count 0' makes it follow the group.",
 	}}
+}
+
+// observedDisks describes a number of disks that includes those that are still being added.
+func observedDisks(w *model.World, d *model.Definition, total int) string {
+	adding := 0
+	for r := range w.Resources.Under(d.Name) {
+		if replica.IsAddingDisk(r) && replica.WillBeDiskful(w, r) && r.Props[replica.KeyMigrateFrom] == "" {
+			adding++
+		}
+	}
+	if adding == 0 || adding > total {
+		return diskfulReplicas(total)
+	}
+	return diskfulReplicas(total-adding) + ", and " + strconv.Itoa(adding) + " waiting for a disk"
 }
 
 func diskfulReplicas(n int) string {

@@ -8,17 +8,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// howToCancel tells the user that the change can be undone in every phase.
-const howToCancel = "The change can be canceled with 'resource toggle-disk'."
-
-const howToConnect = "Start the nodes, or repair the connection with the help of 'holdfast doctor'. " + howToCancel
+// cancelAdvice tells the user how to undo the change, which is possible in every phase.
+func cancelAdvice(r *model.Resource) string {
+	option := "--diskless"
+	if replica.IsRemovingDisk(r) {
+		option = "--default-storage-pool"
+		if len(r.Volumes) > 0 {
+			option = "--storage-pool " + r.Volumes[0].Pool
+		}
+	}
+	return "The change can be canceled with 'resource toggle-disk " + r.Node + " " + r.Definition + " " + option + "'."
+}
 
 func toggleWaits(w *model.World, d *model.Definition) []operation.Wait {
 	var out []operation.Wait
 	for _, r := range replica.Replicas(w, d.Name) {
 		if r.Toggle != model.ToggleNone && r.Deleting == nil {
 			wait := toggleWait(w, r)
-			wait.Node, wait.EndsSoon = r.Node, true
+			wait.Node, wait.EndsSoon = r.Node, replica.OfflineSoleDisk(w, r) == ""
 			out = append(out, wait)
 		}
 	}
@@ -26,8 +33,17 @@ func toggleWaits(w *model.World, d *model.Definition) []operation.Wait {
 }
 
 func toggleWait(w *model.World, r *model.Resource) operation.Wait {
+	howToCancel := cancelAdvice(r)
+	howToConnect := "Start the nodes, or repair the connection with the help of 'holdfast doctor'. " + howToCancel
 	switch r.Toggle {
 	case model.ToggleAddRequested:
+		if node := replica.OfflineSoleDisk(w, r); node != "" {
+			return operation.Wait{
+				Missing:    "the disk is waiting for node '" + node + "', which has the only disk and is offline",
+				Reason:     "new disks must not be able to outvote a disk that may be running without quorum",
+				Correction: describe.OfflineCorrection(w, node) + " " + howToCancel,
+			}
+		}
 		if missing, reason, _ := DescribeBlockers(w, r); missing != "" {
 			return operation.Wait{Missing: "the disk " + missing, Reason: reason, Correction: howToCancel}
 		}

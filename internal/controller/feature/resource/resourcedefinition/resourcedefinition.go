@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
@@ -163,6 +164,7 @@ func modify(tx *model.Tx, r *route.Request, in *v1.ResourceDefinitionModify) ([]
 			return nil, err
 		}
 		out = append(out, placed...)
+		awaitNewDisks(tx.World, r, d.Name)
 	}
 	out = append(out, adjustToNewGroup(tx, r, d, &next)...)
 	switch pool := next.Props[model.KeyPool]; {
@@ -327,4 +329,13 @@ func isInUseOnline(w *model.World, res *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(res.Definition, res.Node)
 	inUse := ok && st.InUse != nil && *st.InUse
 	return inUse && w.Online(res.Node)
+}
+
+// awaitNewDisks makes a request wait for the disks that are being added, even if an earlier request has added them.
+func awaitNewDisks(w *model.World, r *route.Request, definition string) {
+	for res := range w.Resources.Under(definition) {
+		if res.Deleting == nil && !res.Inactive && (replica.IsAddingDisk(res) || membership.IsJoining(res)) {
+			r.AwaitReplicas = append(r.AwaitReplicas, [2]string{res.Definition, res.Node})
+		}
+	}
 }
