@@ -15,6 +15,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
@@ -32,7 +33,7 @@ func rejectionError(state model.ConnState, f *apierror.Error) error {
 
 func revokedError(node string) error {
 	return rejectionError(model.ConnAuthError, wrongSatelliteError("its key has been revoked").
-		Fix("Reinstall the host and run 'node adopt --force %s', or remove the node with 'node lost %s'.", node, node))
+		Fix("%s", describe.RevokedCorrection(node)))
 }
 
 // authenticate verifies the identity of the satellite at the other end of c. If the satellite does not belong

@@ -39,6 +39,12 @@ type Authority struct {
 	Lineage int64 `json:",omitempty"`
 }
 
+// IsNodeRevoked reports whether the current key of a node has been revoked.
+func (w *World) IsNodeRevoked(node string) bool {
+	n, ok := w.Nodes.Get(node)
+	return ok && w.IsRevoked(n.Identity)
+}
+
 // IsRevoked reports whether the key of a satellite has been revoked.
 func (w *World) IsRevoked(identity string) bool {
 	a := w.ClusterCA()

@@ -23,6 +23,9 @@ func OfflineReasonOf(st *model.NodeStatus) string {
 
 // OfflineCorrection returns advice on how to bring an offline satellite back online.
 func OfflineCorrection(w *model.World, node string) string {
+	if w.IsNodeRevoked(node) {
+		return RevokedCorrection(node)
+	}
 	st, ok := w.NodeStatus.Get(node)
 	if !ok {
 		st = &model.NodeStatus{}
@@ -48,4 +51,14 @@ func OfflineCorrection(w *model.World, node string) string {
 		return "Install certificates that both sides trust. The controller retries automatically."
 	}
 	return "Start the satellite on the node and check its address. The controller retries automatically."
+}
+
+// RevokedCause says that a node is revoked.
+func RevokedCause(node string) string { return "the key of node '" + node + "' has been revoked" }
+
+// RevokedCorrection returns the steps that follow the revocation of a node, which cannot be undone.
+func RevokedCorrection(node string) string {
+	return "Power the host off or disconnect it: its DRBD connections still receive data if they are established " +
+		"or do not use TLS. Then run 'node lost " + node + "', or reinstall it and run 'node adopt --force " +
+		node + "'."
 }

@@ -312,10 +312,7 @@ func (f *Collector) addStandAlone(d *model.Definition) {
 		if !ok || !active || !f.World.Online(r.Node) {
 			continue
 		}
-		for peer, since := range st.StandAloneSince {
-			if st.DRBD != nil && slices.Contains(st.DRBD.FailedHandshakes, peer) {
-				continue // that is no split brain, and has its own alert
-			}
+		for peer, since := range suspectedSplits(st) {
 			nodes[r.Node], nodes[peer] = true, true
 			if first.IsZero() || since.Before(first) {
 				first = since

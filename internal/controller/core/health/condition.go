@@ -44,7 +44,7 @@ const ReplicaDisputed ReplicaState = "disputed"
 // Shown returns the state of a replica of the given resource as users see it. In a split brain, each side reports its
 // own data as up to date, although the user has yet to decide which is.
 func (h Health) Shown(w *model.World, resource string, s ReplicaState) ReplicaState {
-	if s != ReplicaHealthy || !h.StandAlone {
+	if s != ReplicaHealthy || !h.MayBeSplit {
 		return s
 	}
 	for node := range h.Replicas.All {
@@ -52,7 +52,7 @@ func (h Health) Shown(w *model.World, resource string, s ReplicaState) ReplicaSt
 		if !ok {
 			continue
 		}
-		for peer := range st.StandAloneSince {
+		for peer := range suspectedSplits(st) {
 			if r, ok := w.Resources.Get(resource, peer); ok && r.Diskless == model.Diskful {
 				return ReplicaDisputed
 			}

@@ -1,7 +1,9 @@
 package health
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
@@ -76,4 +78,17 @@ func (h Health) isolationOfStaleData(w *model.World) (isolation replica.Isolatio
 		}
 	}
 	return isolation, false
+}
+
+// suspectedSplits returns since when the connections that may be a split brain have been StandAlone, by peer. A failed
+// TLS handshake ends before DRBD compares the data, and has its own alert.
+func suspectedSplits(st *model.ResourceStatus) map[string]time.Time {
+	if st.DRBD == nil || len(st.DRBD.FailedHandshakes) == 0 {
+		return st.StandAloneSince
+	}
+	out := maps.Clone(st.StandAloneSince)
+	for _, peer := range st.DRBD.FailedHandshakes {
+		delete(out, peer)
+	}
+	return out
 }

@@ -84,6 +84,8 @@ type Health struct {
 	// writes are suspended or fail.
 	StandAlone bool
 	Suspended  []string
+	// MayBeSplit is set if failed TLS handshakes do not explain StandAlone.
+	MayBeSplit bool
 	// Disconnected lists the online nodes that have no DRBD connection to another online node.
 	Disconnected []string
 }
@@ -117,6 +119,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		}
 		if st != nil && m.online {
 			h.StandAlone = h.StandAlone || len(st.StandAloneSince) > 0
+			h.MayBeSplit = h.MayBeSplit || len(suspectedSplits(st)) > 0
 			if st.DRBD != nil && st.DRBD.Stalled {
 				h.stalledNodes = append(h.stalledNodes, r.Node)
 			}

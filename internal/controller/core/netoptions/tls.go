@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -222,10 +223,31 @@ func NodesWithoutTLS(w *model.World, d *model.Definition, stack []v1.LayerType) 
 // HandshakeProblem says why a node's TLS handshakes with a peer fail, or would fail, or returns "".
 func HandshakeProblem(w *model.World, node string, report *link.DRBDReport, l link.DRBDLink) string {
 	switch daemon := w.TLSReport(node); {
+	case l.TLS && w.IsNodeRevoked(l.Peer):
+		return describe.RevokedCause(l.Peer)
 	case l.TLS && daemon != nil && daemon.Problem != "":
 		return "on " + node + ", " + daemon.Problem
 	case slices.Contains(report.FailedHandshakes, l.Peer):
 		return "one of the nodes does not accept the other's certificate, or its tlshd does not work"
 	}
 	return ""
+}
+
+// HandshakeFailure is like HandshakeProblem, but only for a connection that is down because of that problem. A peer
+// that is offline may just be powered off.
+func HandshakeFailure(w *model.World, node string, report *link.DRBDReport, l link.DRBDLink) string {
+	isRejected := slices.Contains(report.FailedHandshakes, l.Peer) || w.IsNodeRevoked(l.Peer)
+	if l.State == drbd.Connected || (!isRejected && !w.Online(l.Peer)) {
+		return ""
+	}
+	return HandshakeProblem(w, node, report, l)
+}
+
+// HandshakeCorrection says what to do about failed handshakes with a peer.
+func HandshakeCorrection(w *model.World, peer string) string {
+	if w.IsNodeRevoked(peer) {
+		return describe.RevokedCorrection(peer)
+	}
+	return "See the log of tlshd on both nodes, for example with 'journalctl -t tlshd'. " +
+		"The nodes keep trying, and never fall back to clear text."
 }

@@ -80,7 +80,7 @@ func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 			})
 		}
 	}
-	return slices.Concat(out, poolFindings(w, d), detachedDiskFindings(w, d))
+	return slices.Concat(out, poolFindings(w, d), detachedDiskFindings(w, d), offlineHandshakeFindings(w, d))
 }
 
 // reportedFailure returns the error that an online satellite has reported for r, or nil.

@@ -60,12 +60,16 @@ func checkNodes(f *health.Collector) {
 
 func addOfflineNode(f *health.Collector, n *model.Node) {
 	st, _ := f.World.NodeStatus.Get(n.Name)
-	if n.Maintenance != nil && st.State == model.ConnOffline {
+	isRevoked := f.World.IsRevoked(n.Identity)
+	if n.Maintenance != nil && st.State == model.ConnOffline && !isRevoked {
 		return // resources that become unavailable have alerts of their own
 	}
 	kind, message := v1.AlertNode, fmt.Sprintf("Node %s is offline", n.Name)
 	if st.State == model.ConnQuarantined {
 		kind, message = v1.AlertQuarantined, fmt.Sprintf("Node %s is quarantined", n.Name)
+	}
+	if isRevoked {
+		message = fmt.Sprintf("Node %s is revoked", n.Name)
 	}
 	if k := f.OfflineReplicas[model.Key(n.Name)]; k > 0 {
 		message += fmt.Sprintf("; %s a usable replica.", volumesMissing(k))

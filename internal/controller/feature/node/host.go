@@ -99,7 +99,6 @@ func revoke(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	tx.PutNode(&next)
 	nodetoken.Revoke(tx, n)
 	rc := apicall.Info(v1.Modified, "The key and the node token of node '"+n.Name+"' are revoked.")
-	rc.Details = "Its DRBD peers still accept it. Power the host off or disconnect it, then run 'node lost " + n.Name +
-		"', or reinstall it and run 'node adopt --force " + n.Name + "'."
+	rc.Details = describe.RevokedCorrection(n.Name)
 	return []v1.ApiCallRc{rc}, nil
 }

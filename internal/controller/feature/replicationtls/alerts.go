@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -61,12 +62,10 @@ func checkHandshakes(f *health.Collector, d *model.Definition, node string, repo
 		peer := report.FailedHandshakes[0]
 		f.Add("handshake "+node+" "+peer, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertCritical, Node: node,
-				Message: "The TLS handshake of " + node + " with " + peer + " fails.",
-				Cause: "one of the nodes does not accept the other's certificate, for example after 'node revoke', " +
-					"or its tlshd does not work",
-				Correction: "See the log of tlshd on both nodes, for example with 'journalctl -t tlshd'. " +
-					"The nodes keep trying, and never fall back to clear text.",
-				Command: "holdfast explain resource " + d.Name}
+				Message:    "The TLS handshake of " + node + " with " + peer + " fails.",
+				Cause:      netoptions.HandshakeProblem(f.World, node, report, link.DRBDLink{Peer: peer, TLS: true}),
+				Correction: netoptions.HandshakeCorrection(f.World, peer),
+				Command:    "holdfast explain resource " + d.Name}
 		})
 	}
 }

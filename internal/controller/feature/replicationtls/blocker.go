@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
@@ -47,7 +48,7 @@ func checkNode(w *model.World, node string, wantsTLS bool) *blocker {
 	st, ok := w.NodeStatus.Get(node)
 	switch {
 	case !ok || st.Host == nil || !w.Online(node):
-		return offline(node)
+		return offline(w, node)
 	case !st.Host.CanSwitchTLS:
 		return &blocker{"the satellite on '" + node + "' is too old to switch a connection", "Upgrade it."}
 	case !wantsTLS:
@@ -65,7 +66,10 @@ func checkNode(w *model.World, node string, wantsTLS bool) *blocker {
 	return nil
 }
 
-func offline(node string) *blocker {
+func offline(w *model.World, node string) *blocker {
+	if w.IsNodeRevoked(node) {
+		return &blocker{describe.RevokedCause(node), describe.RevokedCorrection(node)}
+	}
 	return &blocker{"node '" + node + "' is not online", "Bring the node online."}
 }
 
@@ -124,7 +128,7 @@ func checkReplica(w *model.World, d *model.Definition, node string) *blocker {
 		isConnected := l.State == drbd.Connected
 		switch {
 		case !w.Online(l.Peer) && isConnected:
-			return offline(l.Peer) // it may be using the resource
+			return offline(w, l.Peer) // it may be using the resource
 		case !w.Online(l.Peer): // nothing can be expected of it
 		case !isConnected:
 			return &blocker{cause: "'" + node + "' is not connected to '" + l.Peer + "'"}

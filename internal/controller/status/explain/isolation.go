@@ -4,7 +4,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -25,11 +24,11 @@ func explainHandshakes(w *model.World, d *model.Definition, r *model.Resource) (
 		return "", "", ""
 	}
 	for _, l := range st.DRBD.Links {
-		problem := netoptions.HandshakeProblem(w, r.Node, st.DRBD, l)
-		if problem != "" && l.State != drbd.Connected && w.Online(l.Peer) {
+		if problem := netoptions.HandshakeFailure(w, r.Node, st.DRBD, l); problem != "" {
 			missing = join(missing, "the connection to node '"+l.Peer+"'")
 			reason = join(reason, "the TLS handshake fails: "+problem)
+			fix = join(fix, netoptions.HandshakeCorrection(w, l.Peer))
 		}
 	}
-	return missing, reason, "See the log of tlshd on both nodes, for example with 'journalctl -t tlshd'."
+	return missing, reason, fix
 }

@@ -121,7 +121,7 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))
 	}
 	out.Replicable = len(out.Replicas) == 0 || replica.CanReplicate(w, d)
-	if h.StandAlone {
+	if h.MayBeSplit {
 		out.OfflineNodes = replica.OfflineDiskfulNodes(w, d.Name)
 	}
 	if g, ok := w.Groups.Get(d.Group); ok {

@@ -19,9 +19,14 @@ func (d *doctor) checkHandshake(p *pair) (isOnlyProblem bool) {
 	if problem == "" {
 		return false
 	}
-	summary := fmt.Sprintf("%s and %s are not connected, because their TLS handshake fails: %s. See %s. "+
-		"The nodes keep trying, and never fall back to clear text.", p.a.Node, p.b.Node, problem, tlshdLogAdvice)
+	summary := DescribeHandshake(p.a.Node, p.b.Node, problem) + " See " + tlshdLogAdvice +
+		". The nodes keep trying, and never fall back to clear text."
 	d.addFinding(v1.DoctorFinding{Kind: v1.DoctorDisconnected, Nodes: p.names(), Since: p.standAloneSince(),
 		OutOfSyncKiB: p.outOfSyncKiB(), Message: strings.Join(append([]string{summary}, p.details...), " ")})
 	return p.relation <= relationBehind || p.relation == relationUnknown
+}
+
+// DescribeHandshake says that a problem with TLS keeps two nodes apart.
+func DescribeHandshake(a, b, problem string) string {
+	return fmt.Sprintf("%s and %s are not connected, because their TLS handshake fails: %s.", a, b, problem)
 }
