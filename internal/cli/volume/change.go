@@ -112,9 +112,10 @@ func isInProgress(rc v1.ApiCallRc) bool {
 }
 
 // incomplete returns the error for a change that the controller has accepted, but that still waits for a node.
-func incomplete(c *cli.Call, change, name string) error {
-	return cli.Exitf(cli.ExitTimeout, "Error: The %[2]s of '%[3]s' is not complete. It continues in the background; "+
+func incomplete(c *cli.Call, change, name string, progress ...string) error {
+	first := fmt.Sprintf("Error: The %[2]s of '%[3]s' is not complete. It continues in the background; "+
 		"'%[1]s explain resource %[3]s' shows what it waits for.", c.Prog(), change, name)
+	return cli.Exitf(cli.ExitTimeout, "%s", strings.Join(append([]string{first}, progress...), " "))
 }
 
 func (ch Change) showAccepted(c *cli.Call, reply *client.Reply, operationID string) error {

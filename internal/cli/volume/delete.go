@@ -138,14 +138,13 @@ func showDeleted(ctx context.Context, c *cli.Call, api *client.Client, v v1.Volu
 	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
-	if current.UUID == v.UUID {
-		return incomplete(c, "deletion", v.Name)
-	}
 	var entry *v1.TrashEntry
 	if i := slices.IndexFunc(entries, func(e v1.TrashEntry) bool { return e.ResourceUUID == v.UUID }); i >= 0 {
 		entry = &entries[i]
 	}
 	switch {
+	case current.UUID == v.UUID:
+		return incomplete(c, "deletion", v.Name, deletionProgress(current, entry != nil)...)
 	case c.Globals.MachineReadable:
 		return c.PrintJSON(map[string]any{"name": v.Name, "trash_entry": entry})
 	case entry == nil:
@@ -155,6 +154,21 @@ func showDeleted(ctx context.Context, c *cli.Call, api *client.Client, v v1.Volu
 			c.Prog(), v.Name, cli.FormatDate(entry.Expires))
 	}
 	return nil
+}
+
+// deletionProgress says what an incomplete deletion has achieved.
+func deletionProgress(v v1.VolumeSummary, isInTrash bool) (sentences []string) {
+	var nodes []string
+	for _, r := range sortedReplicas(v) {
+		nodes = append(nodes, r.Node)
+	}
+	if len(nodes) > 0 {
+		sentences = append(sentences, "It is done on all nodes except "+strings.Join(nodes, ", ")+".")
+	}
+	if isInTrash {
+		sentences = append(sentences, "The trash keeps the data, unless its space is needed.")
+	}
+	return sentences
 }
 
 func undelete() *cli.Command {

@@ -90,3 +90,18 @@ func TestShowHasTheMountProblem(t *testing.T) {
 		t.Errorf("output:\n%s", out)
 	}
 }
+
+func TestDeleteSaysWhatIsDoneWhileANodeIsOffline(t *testing.T) {
+	code, out := runWith(t, func(r *http.Request) string {
+		switch {
+		case r.Method == http.MethodDelete:
+			return "[]"
+		case r.URL.Path == "/v1/trash":
+			return `[{"resource_uuid": "u"}]`
+		}
+		return `{"name": "db", "uuid": "u", "replicas": [{"node": "delta"}]}`
+	}, "volume delete db --yes")
+	if code != cli.ExitTimeout || !strings.Contains(out, "except delta") || !strings.Contains(out, "trash keeps") {
+		t.Errorf("exit code %d; output:\n%s", code, out)
+	}
+}

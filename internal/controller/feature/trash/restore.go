@@ -104,7 +104,8 @@ func availablePart(tx *model.Tx, e *model.TrashEntry) (*model.TrashEntry, error)
 	cause := "its storage is offline or has failed on " + describe.NodeNames(missing)
 	if !slices.ContainsFunc(part.Disks, func(k model.TrashDisk) bool { return k.UpToDate && k.DRBD != nil }) {
 		return nil, refusal(e, v1.FailNotConnected).Because("%s, and no other replica was UpToDate", cause).
-			Fix("Bring the storage back. If a node will never return, run 'node lost %s'.", missing[0])
+			Fix("Bring the storage back. Run 'node lost %s' only if that node will never return: it discards the "+
+				"node's copy in the trash for good, which may be the only one.", missing[0])
 	}
 	tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Some replicas were not restored, and remain in the trash.",
 		Cause: cause, Correction: "Add replicas with 'resource-group adjust'."})
@@ -155,6 +156,10 @@ func emptyDefinition(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*mo
 	if d, exists := tx.Definitions.Get(spec.Name); exists {
 		if isVacant(tx.World, d, old) && strings.EqualFold(spec.Group, d.Group) {
 			return d, nil
+		}
+		if d.Deleting != nil {
+			return nil, refusal(e, v1.FailExistsResourceDefinition).Because("'%s' is still being deleted", d.Name).
+				Fix("Choose another name with --as, or wait; 'explain resource %s' shows what for.", d.Name)
 		}
 		return nil, refusal(e, v1.FailExistsResourceDefinition).Because("resource definition '%s' exists", d.Name).
 			Fix("Choose another name with --as.")
