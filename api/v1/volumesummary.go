@@ -53,6 +53,9 @@ type VolumeSummary struct {
 	Replicas []ReplicaSummary `json:"replicas"`
 	// Encrypted is set if there are disks, and all of them have a LUKS layer.
 	Encrypted bool `json:"encrypted"`
+	// ReplicationTLS says whether the kernels encrypt the DRBD connections: "yes", "no", "partly" or "unknown". It is
+	// absent if there are none.
+	ReplicationTLS string `json:"replication_tls,omitempty"`
 	// Protected is set if delete protection applies.
 	Protected bool `json:"protected"`
 	// Snapshots is the number of snapshots.

@@ -105,3 +105,10 @@ func TestDeleteSaysWhatIsDoneWhileANodeIsOffline(t *testing.T) {
 		t.Errorf("exit code %d; output:\n%s", code, out)
 	}
 }
+
+func TestShowSaysWhatIsEncrypted(t *testing.T) {
+	_, out := runWith(t, func(*http.Request) string { return `{"replication_tls": "yes"}` }, "volume show db")
+	if !strings.Contains(out, "disks (LUKS): no; replication (TLS): yes") {
+		t.Errorf("output:\n%s", out)
+	}
+}

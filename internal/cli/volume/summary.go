@@ -67,10 +67,14 @@ func showVolume(c *cli.Call, v v1.VolumeSummary) error {
 	if v.Health != v1.VolumeHealthy {
 		health += fmt.Sprintf(" (see '%s explain resource %s')", c.Prog(), v.Name)
 	}
+	encrypted := "disks (LUKS): " + yesNo[v.Encrypted]
+	if v.ReplicationTLS != "" {
+		encrypted += "; replication (TLS): " + v.ReplicationTLS
+	}
 	for _, row := range [][2]string{
 		{"Volume", v.Name}, {"Group", v.ResourceGroup}, {"Size", size(v)}, {"Used", used(v)},
 		{"Health", health}, {"Replicas", replicaCount(v)}, {"In use", usage(v)},
-		{"Encrypted", yesNo[v.Encrypted]}, {"Protected", yesNo[v.Protected]},
+		{"Encrypted", encrypted}, {"Protected", yesNo[v.Protected]},
 		{"Snapshots", strconv.Itoa(v.Snapshots)},
 		{"Last backup", strings.TrimSuffix(lastBackup(v)+"; "+v.BackupProblem, "; ")},
 	} {

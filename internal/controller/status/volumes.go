@@ -38,7 +38,7 @@ func summarize(w *model.World, d *model.Definition) v1.VolumeSummary {
 		Name: d.Name, UUID: d.UUID, ResourceGroup: d.Group, Health: h.Condition(d),
 		DesiredReplicas: h.Desired, UsableReplicas: h.Usable, Replicas: []v1.ReplicaSummary{},
 		Encrypted: isEncrypted(w, d), Protected: protection.Covers(w, d), BackupProblem: latest.Problem,
-		Snapshots: len(slices.Collect(w.UserSnapshots(d.Name))),
+		Snapshots: len(slices.Collect(w.UserSnapshots(d.Name))), ReplicationTLS: replicationTLS(w, d),
 	}
 	if !latest.Backup.IsZero() {
 		out.LastBackup = latest.Backup.UnixMilli()
@@ -119,4 +119,38 @@ func isEncrypted(w *model.World, d *model.Definition) (hasDisk bool) {
 		hasDisk = true
 	}
 	return hasDisk
+}
+
+// replicationTLS returns VolumeSummary.ReplicationTLS. One end of a connection is enough to know its state.
+func replicationTLS(w *model.World, d *model.Definition) string {
+	var replicas, silent, encrypted, clearText int
+	for r := range w.Resources.Under(d.Name) {
+		if r.DRBD == nil || r.Inactive {
+			continue
+		}
+		replicas++
+		st, ok := w.ResourceStatus.Get(d.Name, r.Node)
+		if !ok || st.DRBD == nil || !w.Online(r.Node) {
+			silent++
+			continue
+		}
+		for _, l := range st.DRBD.Links {
+			if l.TLS {
+				encrypted++
+			} else {
+				clearText++
+			}
+		}
+	}
+	switch {
+	case replicas < 2:
+		return ""
+	case clearText > 0 && encrypted > 0:
+		return "partly"
+	case clearText > 0:
+		return "no"
+	case silent > 1 || encrypted == 0:
+		return "unknown"
+	}
+	return "yes"
 }

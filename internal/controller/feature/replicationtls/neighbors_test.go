@@ -98,3 +98,24 @@ func TestOverridesAreNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestSummaryFollowsTheKernels(t *testing.T) {
+	run(t, 3, "three", func(t *testing.T, f *fixture) {
+		expect := func(want string) {
+			t.Helper()
+			settle()
+			if got := cluster.Get[v1.VolumeSummary](f, "/v1/volumes/data").ReplicationTLS; got != want {
+				t.Errorf("the summary says %q about %v, want %q", got, f.connections(), want)
+			}
+		}
+		f.leaveSwitchPending()
+		expect("no")
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonSupervised)
+		expect("partly")
+		f.Node("n3").DRBD.SetTLSDaemon(simhost.TLSDaemonSupervised)
+		expect("yes")
+		f.Node("n2").Stop()
+		f.Node("n3").Stop()
+		expect("unknown")
+	})
+}
