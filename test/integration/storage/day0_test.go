@@ -2,6 +2,8 @@ package storage_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -229,5 +231,26 @@ func TestDay0BitmapIsWithdrawnAfterCrashDuringResize(t *testing.T) {
 			t.Error("the controller still counts on the bitmap")
 		}
 		c.expectSync("web", "n2", true, "n1")
+	})
+}
+
+func TestExplainPredictsTheFirstSync(t *testing.T) {
+	runDay0(t, func(c day0Fixture) {
+		expect := func(want string) {
+			t.Helper()
+			text := fmt.Sprint(cluster.Get[[]v1.Explanation](c, "/v1/explain/resources/web"))
+			if !strings.Contains(text, want) {
+				c.t.Errorf("%q is missing in %s", want, text)
+			}
+		}
+		c.create("web", "n1", "n2")
+		c.WriteData("n1", "data")
+		c.setProp("DrbdOptions/ForceInitialSync", "true")
+		expect("full (all blocks)")
+		c.setProp("DrbdOptions/ForceInitialSync", "")
+		expect("short in some storage pools, such as n3/thin; full in others, such as n4/thin")
+		c.expectSync("web", "n3", false, "n1", "n2")
+		expect("full (all blocks)")
+		c.expectSync("web", "n4", true, "n1", "n2", "n3")
 	})
 }

@@ -20,27 +20,51 @@ const (
 
 // getsDay0Bitmap reports whether the new disk v, whose Start is set, can list all its blocks that may differ from zero.
 func getsDay0Bitmap(
-	tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+	w, base *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 ) bool {
-	canTrack, _ := canTrackWrites(tx.World, r.Node)
-	if !canTrack || v.HotAdd != "" || isInitialSyncForced(tx.World, d) {
+	canTrack, _ := canTrackWrites(w, r.Node)
+	if !canTrack || v.HotAdd != "" || isInitialSyncForced(w, d) {
 		return false
 	}
-	if !desired.IsZeroFilled(tx.World, r.Node, v.Pool, r.Stack) || mayHaveUsedDisk(tx.Base(), r) {
+	if !desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack) || mayHaveUsedDisk(base, r) {
 		return false
 	}
 	isTarget := v.Start == string(drbd.StartFull)
 	if v.From != nil {
-		return !isTarget && canSeed(tx.World, vd, r, v)
+		return !isTarget && canSeed(w, vd, r, v)
 	}
 	if !isTarget {
 		return true
 	}
 	// A source that has missed the removal of r's previous disk would continue the sync of that disk.
-	if r.DiskRemovalCount > 0 && !areAllDisksCurrent(tx.Base(), d.Name) {
+	if r.DiskRemovalCount > 0 && !areAllDisksCurrent(base, d.Name) {
 		return false
 	}
-	return allSourcesTrackWrites(tx.World, d, r, v.Number) && suitsSources(tx.World, vd, r, v)
+	return allSourcesTrackWrites(w, d, r, v.Number) && suitsSources(w, vd, r, v)
+}
+
+// CompareFirstSyncs returns the pools in which a new disk of existing data would get a day-0 sync now, and those in
+// which it would get a full sync of at least one volume.
+func CompareFirstSyncs(w *model.World, d *model.Definition, stack []v1.LayerType) (day0, full []model.Location) {
+	for p := range w.Pools.All {
+		r, exists := w.Resources.Get(d.Name, p.Node)
+		if p.Diskless() || !w.Online(p.Node) || (exists && replicaMayHaveDisk(r)) {
+			continue
+		}
+		target := &model.Resource{Definition: d.Name, Node: p.Node, Stack: stack}
+		if exists {
+			target.DiskRemovalCount = r.DiskRemovalCount
+		}
+		if slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool {
+			v := model.Volume{Number: vd.Number, Pool: p.Name, Start: string(drbd.StartFull)}
+			return !getsDay0Bitmap(w, w, d, vd, target, v)
+		}) {
+			full = append(full, p.Location())
+		} else {
+			day0 = append(day0, p.Location())
+		}
+	}
+	return day0, full
 }
 
 // areAllDisksCurrent reports whether all disks of a resource are running with their current configuration.

@@ -35,7 +35,7 @@ func PrepareVolume(
 	}
 	v.Start = chooseStartMode(tx, d, vd, r, *v, addedNodes)
 	v.SharesKey, v.BlankDigest = mayShareKey(tx, d, vd, r, *v), ""
-	v.Day0Bitmap = getsDay0Bitmap(tx, d, vd, r, *v)
+	v.Day0Bitmap = getsDay0Bitmap(tx.World, tx.Base(), d, vd, r, *v)
 	return recordWinner(tx, d, r.Node, *v), nil
 }
 

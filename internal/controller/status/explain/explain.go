@@ -11,6 +11,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
@@ -59,6 +60,7 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 		out = append(out, explainBalancing(w, d)...)
 		out = append(out, explainVerifyAlg(w, d)...)
 		out = append(out, explainBlockSizes(d)...)
+		out = append(out, explainFirstSync(w, d)...)
 	}
 	return out
 }
@@ -312,6 +314,26 @@ func explainTolerance(w *model.World, d *model.Definition) []v1.Explanation {
 	}
 	return []v1.Explanation{{Object: "fault tolerance of " + describe.DefinitionName(d.Name),
 		Observed: string(t.Level), Reason: t.Cause()}}
+}
+
+// explainFirstSync says how much a new replica would receive, if there is data and a pool for it.
+func explainFirstSync(w *model.World, d *model.Definition) []v1.Explanation {
+	if !slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Initialized }) {
+		return nil
+	}
+	e := v1.Explanation{Object: "first sync of a new replica of " + describe.DefinitionName(d.Name)}
+	switch day0, full := drbdalloc.CompareFirstSyncs(w, d, replica.StackForDisk(w, d, "")); {
+	case len(day0)+len(full) == 0:
+		return nil
+	case len(day0) == 0:
+		e.Observed = "full (all blocks)"
+	case len(full) == 0:
+		e.Observed = "short (only the written blocks)"
+	default:
+		e.Observed = "short in some storage pools, such as " + day0[0].String() + "; full in others, such as " +
+			full[0].String()
+	}
+	return []v1.Explanation{e}
 }
 
 // explainQuorum explains the DRBD quorum setting and the state of the tiebreaker.
