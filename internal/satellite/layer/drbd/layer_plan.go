@@ -53,9 +53,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		return layer.Output{}, err
 	}
 	out.Waiting = append(out.Waiting, waiting...)
-	if left := probed.stopTimeLeft; left > 0 {
-		out.RescanAfter = min(cmp.Or(out.RescanAfter, left), left)
-	}
+	out.rescanWithin(probed.stopTimeLeft)
 	if out.Restarts && !in.Preview {
 		l.recordRestart(in.Resource)
 	}

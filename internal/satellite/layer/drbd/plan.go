@@ -226,6 +226,13 @@ type Outcome struct {
 	CompletedGrowSteps map[int]link.GrowStep
 }
 
+// rescanWithin lowers RescanAfter. It ignores 0.
+func (o *Outcome) rescanWithin(limit time.Duration) {
+	if limit > 0 && (o.RescanAfter == 0 || limit < o.RescanAfter) {
+		o.RescanAfter = limit
+	}
+}
+
 // Path returns the path of the resource file.
 func (w *DesiredState) Path() string { return filepath.Join(w.Dir, w.Resource.FullName()+".res") }
 

@@ -5,7 +5,6 @@ package drbd
 // from one that an administrator or a split brain has left StandAlone.
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -51,7 +50,7 @@ func (p *planner) retryHandshakes() error {
 			continue
 		}
 		p.out.FailedHandshakes = append(p.out.FailedHandshakes, n.Name)
-		p.out.RescanAfter = min(cmp.Or(p.out.RescanAfter, reconnectBackoff), reconnectBackoff)
+		p.out.rescanWithin(reconnectBackoff)
 		// Other steps may connect too. While a disk is being detached, StandAlone isolates a peer on purpose.
 		if len(p.out.Steps) > 0 || p.w.MayKeepDisk || slices.Contains(p.w.RecentReconnects, n.NodeID) {
 			continue

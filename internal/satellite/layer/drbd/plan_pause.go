@@ -2,7 +2,6 @@ package drbd
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -75,7 +74,7 @@ func (p *planner) limitResyncs() error {
 			p.setPaused(v.Number, p.mustPause(v.Number))
 		} else if kib, isLimited := p.roomForResync(v.Number); isLimited {
 			interval := max(time.Duration(kib/resyncKiBPerSecond)*time.Second, minSpaceInterval)
-			p.out.RescanAfter = min(cmp.Or(p.out.RescanAfter, interval), interval)
+			p.out.rescanWithin(interval)
 		}
 	}
 	return nil

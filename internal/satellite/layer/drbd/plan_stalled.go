@@ -2,7 +2,6 @@ package drbd
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -165,7 +164,7 @@ func (p *planner) waitForTransientStates() {
 		p.wait("The replicas are comparing the last writes of the lost Primary.")
 	}
 	if len(skippedResyncs(*s)) > 0 && !p.mayMissPrimary() {
-		p.out.RescanAfter = min(cmp.Or(p.out.RescanAfter, negotiationTimeout), negotiationTimeout)
+		p.out.rescanWithin(negotiationTimeout)
 	}
 	if len(missingSizes(*s)) > 0 {
 		p.wait("A volume has not received its size from the diskful replicas.")
