@@ -54,6 +54,9 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	if replica.RunsWithoutSatellite(tx.World, r) {
 		return true
 	}
+	if wasLastWriter(tx, d, r) && (isJustDeleted(tx, r) || membership.IsDeletionDeferred(r)) {
+		return true
+	}
 	if slices.ContainsFunc(others, func(o *model.Resource) bool { return hasAllData(tx, r, o, volumes) }) {
 		return false
 	}
@@ -72,6 +75,18 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	}
 	canReconnect := slices.ContainsFunc(others, func(o *model.Resource) bool { return !isStandAloneTo(st, o) })
 	return membership.IsDeletionDeferred(r) && canReconnect && mayHaveValidData(st, volumes)
+}
+
+// wasLastWriter reports whether r was in use when its node went offline, and needs no quorum to continue. Using another
+// replica gives those writes up.
+func wasLastWriter(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
+	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok || st.InUse == nil || !*st.InUse || tx.Online(r.Node) {
+		return false
+	}
+	quorum, _ := tx.Prop(d, replica.KeyQuorum)
+	isUsed := func(o *model.Resource) bool { return o.Node != r.Node && replica.IsInUse(tx.World, o) }
+	return quorum == drbd.QuorumOff && !slices.ContainsFunc(replicas(tx, d.Name), isUsed)
 }
 
 // awaitsFirstReports reports whether a node with a replica has neither reported nor been found offline yet.

@@ -59,6 +59,8 @@ func TestReplicaThatIsUsedWithoutItsSatelliteIsNotDeleted(t *testing.T) {
 		c.Node("n1").Stop()
 		settle()
 		c.ExpectRejected("DELETE", replicasOfData+"/n1", nil, "in use")
+		c.ExpectRejected("DELETE", "/v1/nodes/n1/lost", nil, "is running")
+		c.ExpectRejected("PUT", "/v1/nodes/n1/evict", nil, "still replicating")
 		writeThroughAnInterruption(t, c, true)
 	})
 }
@@ -78,12 +80,22 @@ func TestDeletionOfAReplicaFailsIfItIsOpenedWithoutItsSatellite(t *testing.T) {
 
 func TestExcludedReplicaThatReturnsInUseIsKept(t *testing.T) {
 	withData(t, 2, []string{"n1", "n2"}, func(t *testing.T, c *clustertest.Cluster) {
+		c.Node("n1").Stop()
+		c.Network.Isolate("n1")
+		c.HoldOpen("n1")
+		c.Call("DELETE", replicasOfData+"/n1?wait=1s", nil)
+		writeThroughAnInterruption(t, c, false)
+	})
+}
+
+func TestDeletionWaitsForAWriterThatIsCutOff(t *testing.T) {
+	withData(t, 2, []string{"n1", "n2"}, func(t *testing.T, c *clustertest.Cluster) {
 		c.HoldOpen("n1")
 		c.Node("n1").Stop()
 		c.Network.Isolate("n1")
 		settle()
 		c.Call("DELETE", replicasOfData+"/n1?wait=1s", nil)
-		writeThroughAnInterruption(t, c, false)
+		writeThroughAnInterruption(t, c, true)
 	})
 }
 

@@ -176,6 +176,11 @@ func removeLost(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}
 	var lostReplicas []*model.Resource
 	for res := range tx.ResourcesOn(n.Name) {
+		if replica.IsInUse(tx.World, res) {
+			return nil, apierror.New(v1.FailInUse, "Node '%s' is running and cannot be declared lost.", n.Name).
+				Because("its satellite is offline, but its peers see that it uses resource '%s'", res.Definition).
+				Fix("Start the satellite, or power the host off and repeat the command.").Ref("Node", n.Name)
+		}
 		lostReplicas = append(lostReplicas, res)
 	}
 	for _, res := range lostReplicas {
@@ -239,6 +244,11 @@ func evict(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}
 	if n.Evicted {
 		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "Node '"+n.Name+"' is already evicted.")}, nil
+	}
+	if redundancy.HasDRBDConnection(tx.World, n.Name) {
+		return nil, apierror.New(v1.FailInUse, "Node '%s' is still replicating and cannot be evicted.", n.Name).
+			Because("its satellite is offline, but other nodes have a DRBD connection to it").
+			Fix("Start the satellite, or power the host off and repeat the command.").Ref("Node", n.Name)
 	}
 	redundancy.Evict(tx, n)
 	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil

@@ -37,7 +37,7 @@ func evictOfflineNodes(tx *model.Tx) []string {
 // evictionDue reports whether a node should be evicted now, and why.
 func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 	at, scheduled := replica.EvictionTime(w, n)
-	if !scheduled || now.Before(at) || hasDRBDConnection(w, n.Name) {
+	if !scheduled || now.Before(at) || HasDRBDConnection(w, n.Name) {
 		return "", false
 	}
 	all, offline := 0, 0
@@ -60,8 +60,9 @@ func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 	return "it has been offline for too long, and no node has a DRBD connection to it", true
 }
 
-// hasDRBDConnection reports whether any online node has a DRBD connection to the given node.
-func hasDRBDConnection(w *model.World, node string) bool {
+// HasDRBDConnection reports whether any online node has a DRBD connection to the given node. Such a node must not be
+// evicted: its disks would keep their configuration and votes, while the others stop counting them.
+func HasDRBDConnection(w *model.World, node string) bool {
 	for r := range w.ResourcesOn(node) {
 		for o := range w.Resources.Under(r.Definition) {
 			st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
