@@ -42,6 +42,8 @@ type drbdMD struct {
 	SeenDiskful                                            map[int]bool `json:"Seen"`
 	KnownNodes                                             map[int]bool `json:"Exists"`
 	Consistent, UpToDate, Primary, CrashedPrimary, Unclean bool
+	// SawPrimary is set if a peer was Primary, which DRBD records in the same flag as Primary.
+	SawPrimary bool `json:",omitempty"`
 	// NoActivityLog is set from an interrupted resize until the next attach.
 	NoActivityLog bool `json:",omitempty"`
 	// Flagged holds the node IDs whose flag "connected" a tool has set.
@@ -316,8 +318,8 @@ func (d *drbdMD) flagWord() (w uint32) {
 	for _, f := range []struct {
 		on  bool
 		bit uint32
-	}{{d.Consistent, 1}, {d.Primary, 2}, {d.UpToDate, 0x10}, {d.CrashedPrimary, 0x40}, {!d.Unclean, 0x80},
-		{d.NoActivityLog, 0x100}} {
+	}{{d.Consistent, 1}, {d.Primary || d.SawPrimary, 2}, {d.UpToDate, 0x10}, {d.CrashedPrimary, 0x40},
+		{!d.Unclean, 0x80}, {d.NoActivityLog, 0x100}} {
 		if f.on {
 			w |= f.bit
 		}

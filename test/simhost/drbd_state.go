@@ -254,6 +254,7 @@ func (v *drbdVol) saveMetadata() {
 		return
 	}
 	v.md.Primary = v.res.role() == rolePrimary
+	v.md.SawPrimary = v.res.seesPrimary()
 	if dev := v.metaDevice(); dev != nil && writeMD(dev, v.md) {
 		v.res.d.m.noteChange()
 	}

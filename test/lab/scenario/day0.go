@@ -42,9 +42,19 @@ lvextend -qq -L 3900M vg/pool`)
 // createSparse creates the volume on the given nodes, and fills it on n1.
 func (c cluster) createSparse(ctx context.Context, t *testing.T, v sparseVolume, nodes ...string) {
 	t.Helper()
+	c.createEmpty(ctx, t, v, nodes...)
+	c.fill(ctx, t, v)
+}
+
+func (c cluster) createEmpty(ctx context.Context, t *testing.T, v sparseVolume, nodes ...string) {
+	t.Helper()
 	c.runCLI(ctx, t, "resource-definition", "create", v.name)
 	c.runCLI(ctx, t, "volume-definition", "create", v.name, fmt.Sprint(v.sizeMiB, "M"))
 	c.runCLI(ctx, t, append(append([]string{"resource", "create"}, nodes...), v.name, "--storage-pool", pool)...)
+}
+
+func (c cluster) fill(ctx context.Context, t *testing.T, v sparseVolume) {
+	t.Helper()
 	n := c.lab.Node(1)
 	mustShell(ctx, t, n, "head -c 9M /dev/urandom >/run/fill\n"+v.forPieces("dd if=/run/fill skip=$RANDOM "+
 		"iflag=skip_bytes bs=1M count=8 seek=$at oflag=direct status=none of="+c.device(ctx, t, n, v.name)))
@@ -131,8 +141,11 @@ func (c cluster) addDiskWithFaults(ctx context.Context, t *testing.T, v sparseVo
 		noError(t, n.PowerOn(ctx))
 		noError(t, n.StartSatellite(ctx))
 	}
-	c.createSparse(ctx, t, v, "n1", "n2")
-	restart(n2) // with recent writes only in its activity log
+	c.createEmpty(ctx, t, v, "n1", "n2")
+	mustShell(ctx, t, n1, "drbdadm primary "+v.name)
+	c.fill(ctx, t, v)
+	restart(n2) // with all writes only in its activity log
+	mustShell(ctx, t, n1, "drbdadm secondary "+v.name)
 	c.awaitDisks(ctx, t, v.name, upToDate, upToDate, diskless)
 	device := c.device(ctx, t, n1, v.name)
 
@@ -186,6 +199,26 @@ func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
 		t.Errorf("the last disk has the checksum %s, want %s", got, want)
 	}
 	c.removeSparse(ctx, t, v) // Compare would read all of it
+}
+
+// day0UnusedPowerCut adds a disk from a source that has lost power after the last write. That write may be missing from
+// its day-0 bitmap.
+func day0UnusedPowerCut(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, n2 := bringUpReplicated(ctx, t, l), l.Node(2)
+	want := c.spawnFilled(ctx, t, twoReplicaGroup, "vol")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "64M") // less than half is allocated
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
+	n2.PowerOff()
+	noError(t, n2.PowerOn(ctx))
+	noError(t, n2.StartSatellite(ctx))
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
+	if !strings.Contains(n2.DaemonLog(ctx, vm.BinarySatellite, 1000), "withdraw the unreliable day-0 bitmap") {
+		t.Error("n2 still offers its day-0 bitmap")
+	}
+	c.awaitOnline(ctx, t)
+	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	c.checkBackingDevices(ctx, t, map[string]string{"vol": want}, 3)
 }
 
 // day0StaleSlot adds a disk from a source that was inactive while that node lost its previous disk. DRBD then takes

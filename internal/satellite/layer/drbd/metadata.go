@@ -24,6 +24,8 @@ type Metadata struct {
 	Inconsistent bool
 	// NoActivityLog reports that the activity log was off, as it is while a resize rewrites the bitmap.
 	NoActivityLog bool
+	// HadPrimary reports that this node or a peer was Primary. Only then is the activity log applied after a crash.
+	HadPrimary bool
 	// NodeID is -1 until the disk is attached for the first time.
 	NodeID     int
 	MaxPeers   int
@@ -80,6 +82,7 @@ func (m Metadata) ForPeer(node string, peerID int) drbd.Replica {
 // seen with a disk, flagPeerExists that a peer was known at all, and flagPeerFullSync that its bitmap is to be filled.
 const (
 	flagDiskConsistent   = 1 << 0
+	flagHadPrimary       = 1 << 1
 	flagDiskUpToDate     = 1 << 4
 	flagActivityLogClean = 1 << 7
 	flagNoActivityLog    = 1 << 8
@@ -220,6 +223,7 @@ func (d *dumpParser) parseKeyValue(l string) error {
 func (d *dumpParser) addFlags(flags uint64) {
 	if d.peer < 0 {
 		d.md.Inconsistent, d.md.NoActivityLog = flags&flagDiskConsistent == 0, flags&flagNoActivityLog != 0
+		d.md.HadPrimary = flags&flagHadPrimary != 0
 		return
 	}
 	if flags&(flagPeerSeen|flagPeerExists) != 0 {

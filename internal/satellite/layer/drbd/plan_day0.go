@@ -71,7 +71,10 @@ func (p *planner) mayHaveIncompleteDay0Bitmap(volume int, m Metadata) bool {
 	// At the end of a resync, DRBD records that the disk is UpToDate just before it writes the bitmap. A disk that has
 	// outlived its connections is past that moment.
 	mayHaveEndedResync := p.hasCrashedAfterResync(volume) && len(m.Connected) > 0
-	return hasStaleSlot || m.NoActivityLog || mayHaveEndedResync
+	// A Secondary marks a write only when the Primary has confirmed it, which can be after the demotion has saved the
+	// bitmap. Those marks are then only in memory and in an activity log that DRBD does not apply.
+	mayHaveUnsavedMarks := m.Unclean && !m.HadPrimary
+	return hasStaleSlot || m.NoActivityLog || mayHaveEndedResync || mayHaveUnsavedMarks
 }
 
 // reportLostDay0Bitmaps repeats what a plan has found, until the controller no longer counts on those bitmaps.

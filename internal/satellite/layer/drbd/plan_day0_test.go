@@ -14,7 +14,10 @@ func TestIncompleteDay0BitmapIsWithdrawn(t *testing.T) {
 		change   func(*Metadata, *ObservedState)
 		commands string
 	}{
-		"power cut":          {func(m *Metadata, _ *ObservedState) { m.Unclean = true }, ""},
+		"power cut": {func(m *Metadata, _ *ObservedState) { m.Unclean = true }, ""},
+		"power cut while unused": {func(m *Metadata, _ *ObservedState) {
+			m.Unclean, m.HadPrimary = true, false
+		}, withdrawn},
 		"stale slot":         {func(m *Metadata, _ *ObservedState) { m.Slots = []int{2} }, withdrawn},
 		"interrupted resize": {func(m *Metadata, _ *ObservedState) { m.NoActivityLog = true }, withdrawn},
 		"end of a resync": {func(m *Metadata, o *ObservedState) {
@@ -24,7 +27,7 @@ func TestIncompleteDay0BitmapIsWithdrawn(t *testing.T) {
 			m.Unclean, o.ResyncRecords = true, map[int]bool{0: true}
 		}, ""},
 	} {
-		m := Metadata{Current: 0xCC00, History: []drbd.UUID{0xBB00},
+		m := Metadata{Current: 0xCC00, HadPrimary: true, History: []drbd.UUID{0xBB00},
 			Bitmap: map[int]drbd.UUID{0: uuid, 3: 0xBB00, 5: uuid}}
 		p := planner{o: &ObservedState{}, w: &DesiredState{
 			Meta: map[int]DesiredMetadata{0: {Day0BitmapUUID: uuid}},
