@@ -313,3 +313,22 @@ func TestStopDoesNotDelayADeletion(t *testing.T) {
 		}
 	})
 }
+
+func TestBriefOpeningDoesNotCancelTheDeletionOfAPlainVolume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newRace(t, []v1.LayerType{v1.LayerTypeStorage}, "n1", "n2")
+		defer c.Close()
+		device, once := c.devices("n1")[0], sync.Once{}
+		c.hook.Store(new(func(set wire.Set) {
+			if slices.ContainsFunc(set.Resources, func(r wire.Resource) bool { return r.Inactive }) {
+				once.Do(func() {
+					if err := c.Node("n1").Machine.HoldOpen(device); err != nil {
+						t.Error(err)
+					}
+					time.AfterFunc(time.Second, func() { _ = c.Node("n1").Machine.Release(device) })
+				})
+			}
+		}))
+		c.Must("DELETE", aa, nil)
+	})
+}

@@ -71,8 +71,8 @@ func userKnownTo(w *model.World, r *model.Resource) string {
 	case !ok:
 		return ""
 	case st.DRBD == nil:
-		// udev opens devices briefly at any time. DRBD tells that from a writer, and reports it only if it lasts.
-		if r.DRBD == nil && IsInUse(w, r) {
+		// udev and scans open devices briefly at any time. A satellite that is still working waits for that to end.
+		if r.DRBD == nil && IsInUse(w, r) && st.Progress != model.ProgressWorking {
 			return r.Node
 		}
 		return ""

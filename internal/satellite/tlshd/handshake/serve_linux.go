@@ -97,7 +97,7 @@ func Serve(ctx context.Context, credentials *Credentials, log *slog.Logger) (err
 			return err
 		}
 		if state != logged {
-			log.Info(state, "certificate", credentials.CertificatePath)
+			log.Info("handshake service", "state", state, "certificate", credentials.CertificatePath)
 			logged = state
 		}
 		select {
