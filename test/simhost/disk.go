@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"syscall"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -32,6 +33,8 @@ type disk struct {
 	tail       []byte
 	tailOffset int64
 	written    bool
+	// hasMarked is set after a write of bits to where DRBD keeps its bitmap.
+	hasMarked bool
 }
 
 // OpenDisk opens a device or an image.
@@ -135,6 +138,8 @@ func (d *disk) WriteAt(b []byte, off int64) (int, error) {
 	if i := bytes.IndexByte(beyondHead, '{'); i >= 0 {
 		text, _, _ := bytes.Cut(beyondHead[i:], []byte{0})
 		d.tail, d.tailOffset, d.written = bytes.Clone(text), off+int64(len(b)-len(beyondHead)+i), true
+	} else if slices.ContainsFunc(beyondHead, func(bits byte) bool { return bits != 0 }) {
+		d.hasMarked = true
 	}
 	return len(b), nil
 }
@@ -168,6 +173,9 @@ func (d *disk) ZeroRange(off, length int64) error {
 // Sync decodes the written bytes and stores them as the content entries of the device.
 func (d *disk) Sync() error {
 	return d.p.operate(context.Background(), Point{Op: OpWrite, Path: d.path}, func() error {
+		if dev := d.p.m.findDevice(d.path); d.hasMarked && dev != nil {
+			markAllContent(dev)
+		}
 		if !d.written {
 			return nil
 		}

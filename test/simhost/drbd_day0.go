@@ -69,12 +69,27 @@ func (d *DRBD) restoreMD(c hostio.Cmd, o options, dev *Device) hostio.Result {
 			md.Bitmap[number(peer[1])], md.Flagged[number(peer[1])] = uuid, peer[4] == "1"
 		}
 	}
+	writeMD(dev, md)
+	markAllContent(dev)
+	d.m.noteChange()
+	return ok("Successfully restored meta data\n")
+}
+
+// markAllContent lists all content in the bitmap of noPeer.
+func markAllContent(dev *Device) {
+	md := readMD(dev)
+	if md == nil {
+		return
+	}
 	for key := range dev.content().all() {
 		md.setOutOfSync(noPeer, key)
 	}
 	writeMD(dev, md)
-	d.m.noteChange()
-	return ok("Successfully restored meta data\n")
+}
+
+// LoseDay0Marks leaves the metadata of an attached volume as a power cut does before DRBD has saved its bitmap.
+func (d *DRBD) LoseDay0Marks(resource string, volume int) {
+	d.net.change(func() { delete(d.res[resource].vols[volume].md.Dirty, noPeer) })
 }
 
 // InterruptResize leaves the metadata of an attached volume as a power cut during a resize does.

@@ -290,7 +290,6 @@ func (v *drbdVol) setDisk(state string) {
 // detach releases the backing device.
 func (v *drbdVol) detach() {
 	if v.md != nil {
-		v.md.Unclean = false
 		v.saveMetadata()
 	}
 	for _, p := range []string{v.lower, v.meta} {

@@ -79,7 +79,7 @@ type Welcome struct {
 	CanCopy bool `json:"can_copy,omitempty"`
 	// CanRotate reports that the satellite supports Claim.Endorsements.
 	CanRotate bool `json:"can_rotate,omitempty"`
-	// CanTrackWrites reports that the satellite supports DRBDVolume.Day0Bitmap.
+	// CanTrackWrites reports that the satellite supports DRBDVolume.Day0Bitmap, and that its host allows that.
 	CanTrackWrites bool `json:"can_track_writes,omitempty"`
 	// CanSwitchTLS reports that the satellite supports DRBD.SwitchTLS.
 	CanSwitchTLS bool `json:"can_switch_tls,omitempty"`

@@ -93,6 +93,8 @@ type Support struct {
 	Versions map[string]string
 	// Running lists the DRBD resources that are up on the node.
 	Running []link.DRBDRunning
+	// StartsAtBoot is set if another service starts the layer's devices before the satellite can check them.
+	StartsAtBoot bool
 }
 
 // Input is the input of Probe and Plan.

@@ -103,6 +103,8 @@ func probeLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
 			w.Versions[name] = version
 		}
 		w.Running = append(w.Running, s.Running...)
+		// After a crash, a day-0 bitmap must be completed before its disk is attached.
+		w.CanTrackWrites = w.CanTrackWrites && !s.StartsAtBoot
 		if len(s.Reasons) > 0 {
 			w.UnsupportedLayers[string(row.Type)] = s.Reasons
 			continue

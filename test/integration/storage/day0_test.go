@@ -50,6 +50,7 @@ func runDay0(t *testing.T, test func(c day0Fixture)) {
 			n.Stop()
 			n.Machine.AddDisk("/dev/vdb", "b", 64<<30)
 			lvm := simhost.NewLVM(n.Machine)
+			lvm.AddThinDump()
 			if lvm.AddVG("vg", "/dev/vdb") != nil || lvm.AddThinPool("vg", "thin") != nil {
 				t.Fatal("cannot create the thin pool")
 			}
@@ -183,6 +184,24 @@ func TestFullSyncWithoutProof(t *testing.T) {
 			c.PowerOn("n1")
 			time.Sleep(time.Minute)
 		},
+		"started at boot by another service": func(c day0Fixture) {
+			c.create("web", "n1")
+			c.Node("n1").Stop()
+			const wants = "/etc/systemd/system/multi-user.target.wants"
+			c.Node("n1").Machine.MakeDir(wants)
+			if err := c.Node("n1").Machine.AddForeignFileWithData(wants+"/drbd.service", nil); err != nil {
+				c.t.Fatal(err)
+			}
+			c.Node("n1").Start(c.Logger())
+			time.Sleep(time.Minute)
+		},
+		"allocation unknown after a power cut": func(c day0Fixture) {
+			c.create("web", "n1")
+			c.PowerOff("n1")
+			c.Node("n1").Machine.SetFaults(clustertest.FailCommands("thin_dump"))
+			c.PowerOn("n1")
+			time.Sleep(time.Minute)
+		},
 		"no spare slot": func(c day0Fixture) {
 			c.setProp("PeerSlotsNewResource", "1")
 			c.create("web", "n1")
@@ -232,6 +251,25 @@ func TestDay0BitmapIsWithdrawnAfterCrashDuringResize(t *testing.T) {
 		}
 		c.expectSync("web", "n2", true, "n1")
 	})
+}
+
+func TestDay0BitmapIsCompletedAfterPowerCut(t *testing.T) {
+	for name, isInUse := range map[string]bool{"unused": false, "in use": true} {
+		t.Run(name, func(t *testing.T) {
+			runDay0(t, func(c day0Fixture) {
+				c.create("web", "n1")
+				c.WriteData("n1", "data")
+				if isInUse {
+					c.HoldOpen("n1")
+				}
+				c.Node("n1").DRBD.LoseDay0Marks("web", 0)
+				c.PowerOff("n1")
+				c.PowerOn("n1")
+				time.Sleep(time.Minute)
+				c.expectSync("web", "n2", false, "n1")
+			})
+		})
+	}
 }
 
 func TestExplainPredictsTheFirstSync(t *testing.T) {

@@ -43,7 +43,7 @@ lvextend -qq -L 3900M vg/pool`)
 func (c cluster) createSparse(ctx context.Context, t *testing.T, v sparseVolume, nodes ...string) {
 	t.Helper()
 	c.createEmpty(ctx, t, v, nodes...)
-	c.fill(ctx, t, v)
+	c.fill(ctx, t, v, c.lab.Node(1))
 }
 
 func (c cluster) createEmpty(ctx context.Context, t *testing.T, v sparseVolume, nodes ...string) {
@@ -53,9 +53,8 @@ func (c cluster) createEmpty(ctx context.Context, t *testing.T, v sparseVolume, 
 	c.runCLI(ctx, t, append(append([]string{"resource", "create"}, nodes...), v.name, "--storage-pool", pool)...)
 }
 
-func (c cluster) fill(ctx context.Context, t *testing.T, v sparseVolume) {
+func (c cluster) fill(ctx context.Context, t *testing.T, v sparseVolume, n *vm.Node) {
 	t.Helper()
-	n := c.lab.Node(1)
 	mustShell(ctx, t, n, "head -c 9M /dev/urandom >/run/fill\n"+v.forPieces("dd if=/run/fill skip=$RANDOM "+
 		"iflag=skip_bytes bs=1M count=8 seek=$at oflag=direct status=none of="+c.device(ctx, t, n, v.name)))
 }
@@ -142,10 +141,8 @@ func (c cluster) addDiskWithFaults(ctx context.Context, t *testing.T, v sparseVo
 		noError(t, n.StartSatellite(ctx))
 	}
 	c.createEmpty(ctx, t, v, "n1", "n2")
-	mustShell(ctx, t, n1, "drbdadm primary "+v.name)
-	c.fill(ctx, t, v)
-	restart(n2) // with all writes only in its activity log
-	mustShell(ctx, t, n1, "drbdadm secondary "+v.name)
+	c.fill(ctx, t, v, n1)
+	restart(n2) // its day-0 bitmap may not have the last writes yet
 	c.awaitDisks(ctx, t, v.name, upToDate, upToDate, diskless)
 	device := c.device(ctx, t, n1, v.name)
 
@@ -201,24 +198,29 @@ func day0SyncFaults(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.removeSparse(ctx, t, v) // Compare would read all of it
 }
 
-// day0UnusedPowerCut adds a disk from a source that has lost power after the last write. That write may be missing from
-// its day-0 bitmap.
+// day0UnusedPowerCut adds a disk from a source that has lost power after the last write, and whose day-0 bitmap has
+// lost all its marks. A full sync would exceed the time limit.
 func day0UnusedPowerCut(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c, n2 := bringUpReplicated(ctx, t, l), l.Node(2)
-	want := c.spawnFilled(ctx, t, twoReplicaGroup, "vol")
-	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "64M") // less than half is allocated
-	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
+	c, n1, n2 := bringUpOvercommitted(ctx, t, l), l.Node(1), l.Node(2)
+	v := sparseVolume{"vol", 1 << 20}
+	c.createEmpty(ctx, t, v, "n2")
+	c.fill(ctx, t, v, n2)
+	want := v.checksum(ctx, t, n2, c.device(ctx, t, n2, v.name))
+	mustShell(ctx, t, n2, "sync /dev/vg/vol_00000")
 	n2.PowerOff()
 	noError(t, n2.PowerOn(ctx))
+	mustShell(ctx, t, n2, `lvchange -qq -ay -K vg/vol_00000
+dump=$(drbdmeta --force 1000 v09 /dev/vg/vol_00000 internal dump-md 2>/dev/null)
+start=$(awk '/ bm_offset/ {print $3}' <<<"$dump") end=$(awk '/ al_offset/ {print $3}' <<<"$dump")
+blkdiscard -f -z -o $start -l $((end - start)) /dev/vg/vol_00000`)
 	noError(t, n2.StartSatellite(ctx))
-	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
-	if !strings.Contains(n2.DaemonLog(ctx, vm.BinarySatellite, 1000), "withdraw the unreliable day-0 bitmap") {
-		t.Error("n2 still offers its day-0 bitmap")
-	}
+	c.awaitDisks(ctx, t, v.name, "", upToDate)
 	c.awaitOnline(ctx, t)
-	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
-	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	c.checkBackingDevices(ctx, t, map[string]string{"vol": want}, 3)
+	c.addDisk(ctx, t, v, n1)
+	if got := v.checksum(ctx, t, n1, "/dev/vg/vol_00000"); got != want {
+		t.Errorf("the new disk has the checksum %s, want %s", got, want)
+	}
+	c.removeSparse(ctx, t, v) // Compare would read all of it
 }
 
 // day0StaleSlot adds a disk from a source that was inactive while that node lost its previous disk. DRBD then takes

@@ -84,6 +84,7 @@ func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 		out.Warnings = append(out.Warnings, l.host.includeWarning)
 	}
 	if links, _ := h.Glob(ctx, bootServiceLinks); len(links) > 0 {
+		out.StartsAtBoot = true
 		out.Warnings = append(out.Warnings, "drbd.service is enabled. After a power cut, it continues an interrupted "+
 			"resync without the blocks that were lost. Run 'systemctl disable drbd.service'; the satellite starts "+
 			"its resources itself.")

@@ -17,15 +17,13 @@ type Metadata struct {
 	// NeedsMove reports that the device has grown while it was detached, so the metadata is still at the
 	// former end of the device.
 	NeedsMove bool
-	// Unclean reports that the activity log must be applied, which drbdadm does.
+	// Unclean reports that the activity log must be applied, which drbdadm does. Every attach sets it.
 	Unclean bool
 	// Inconsistent reports that the disk has never completed its initial sync, or that a later resync was
 	// interrupted. It is false if the metadata does not say.
 	Inconsistent bool
 	// NoActivityLog reports that the activity log was off, as it is while a resize rewrites the bitmap.
 	NoActivityLog bool
-	// HadPrimary reports that this node or a peer was Primary. Only then is the activity log applied after a crash.
-	HadPrimary bool
 	// NodeID is -1 until the disk is attached for the first time.
 	NodeID     int
 	MaxPeers   int
@@ -36,8 +34,6 @@ type Metadata struct {
 	Bitmap map[int]drbd.UUID
 	// Slots lists the node IDs that have a bitmap slot.
 	Slots []int
-	// Connected lists the node IDs with which the disk was replicating when it was last attached.
-	Connected []int
 	// FullSync lists the node IDs toward which all blocks become out of sync when the disk is attached.
 	FullSync []int
 	// KnownPeers lists the node IDs that were once in the cluster or that a peer has reported. Until they are
@@ -47,6 +43,23 @@ type Metadata struct {
 	DataSectors      int64
 	BitmapBlockBytes int64
 	bmOffset         int64
+	// slotOwners maps the bitmap slots that are in use to node IDs.
+	slotOwners map[int]int
+}
+
+// bitmap returns the geometry of the bitmap in internal metadata.
+func (m Metadata) bitmap() onDiskBitmap {
+	return onDiskBitmap{dataBytes: m.bmOffset, blockBytes: m.BitmapBlockBytes, slots: m.MaxPeers}
+}
+
+// day0Slots returns the bitmap slots that are unused, or belong to the given node IDs.
+func (m Metadata) day0Slots(holders []int) (slots []int) {
+	for slot := range m.MaxPeers {
+		if owner, isUsed := m.slotOwners[slot]; !isUsed || slices.Contains(holders, owner) {
+			slots = append(slots, slot)
+		}
+	}
+	return slots
 }
 
 // NetKiB returns the size of the data area in front of internal metadata.
@@ -82,7 +95,6 @@ func (m Metadata) ForPeer(node string, peerID int) drbd.Replica {
 // seen with a disk, flagPeerExists that a peer was known at all, and flagPeerFullSync that its bitmap is to be filled.
 const (
 	flagDiskConsistent   = 1 << 0
-	flagHadPrimary       = 1 << 1
 	flagDiskUpToDate     = 1 << 4
 	flagActivityLogClean = 1 << 7
 	flagNoActivityLog    = 1 << 8
@@ -104,7 +116,7 @@ func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
 	if code != 0 {
 		return Metadata{}, fmt.Errorf("drbdmeta dump-md: exit code %d: %s", code, abbreviate(stderr))
 	}
-	m := Metadata{Found: true, NodeID: -1, Bitmap: map[int]drbd.UUID{}}
+	m := Metadata{Found: true, NodeID: -1, Bitmap: map[int]drbd.UUID{}, slotOwners: map[int]int{}}
 	d := dumpParser{md: &m, peer: -1}
 	for line := range strings.Lines(stdout) {
 		if err := d.parseLine(strings.TrimSpace(line)); err != nil {
@@ -210,8 +222,9 @@ func (d *dumpParser) parseKeyValue(l string) error {
 		flags, err = strconv.ParseUint(val, 0, 32)
 		d.addFlags(flags)
 	case "bitmap-index":
-		if !strings.HasPrefix(val, "-") {
-			md.Slots = append(md.Slots, d.peer)
+		var slot int
+		if slot, err = strconv.Atoi(val); err == nil && slot >= 0 {
+			md.Slots, md.slotOwners[slot] = append(md.Slots, d.peer), d.peer
 		}
 	}
 	if err != nil {
@@ -223,14 +236,10 @@ func (d *dumpParser) parseKeyValue(l string) error {
 func (d *dumpParser) addFlags(flags uint64) {
 	if d.peer < 0 {
 		d.md.Inconsistent, d.md.NoActivityLog = flags&flagDiskConsistent == 0, flags&flagNoActivityLog != 0
-		d.md.HadPrimary = flags&flagHadPrimary != 0
 		return
 	}
 	if flags&(flagPeerSeen|flagPeerExists) != 0 {
 		d.md.KnownPeers = append(d.md.KnownPeers, d.peer)
-	}
-	if flags&flagPeerConnected != 0 && slices.Contains(d.md.Slots, d.peer) {
-		d.md.Connected = append(d.md.Connected, d.peer)
 	}
 	if flags&flagPeerFullSync != 0 {
 		d.md.FullSync = append(d.md.FullSync, d.peer)

@@ -34,47 +34,83 @@ func (p *planner) seedDay0Bitmap(v Volume, c CreateGrant) {
 		Why: fmt.Sprintf("record the allocated blocks of volume %d in its DRBD metadata", v.Number)})
 }
 
-// checkDay0Bitmap withdraws a day-0 bitmap that may be incomplete, before its disk is attached. Its UUID moves to the
-// history, so that a new disk that asks for it gets a full sync.
+// checkDay0Bitmap completes or withdraws a day-0 bitmap before its disk is attached.
+//
+// After a crash, the bitmap can miss the last writes. DRBD skips the activity log if it has last seen no Primary, and
+// never logs the blocks of a resync. The metadata does not tell a crash from a shutdown; both leave it unclean.
 func (p *planner) checkDay0Bitmap(v Volume, m Metadata) {
-	uuid := p.w.Meta[v.Number].Day0BitmapUUID
-	if uuid == 0 || m.Current.WithoutRoleBit() == uuid {
+	want := p.w.Meta[v.Number]
+	if want.Day0BitmapUUID == 0 || m.Current.WithoutRoleBit() == want.Day0BitmapUUID {
 		return // a disk that is receiving its first sync has no bitmap to offer yet
 	}
 	holders := slices.DeleteFunc(slices.Sorted(maps.Keys(m.Bitmap)), func(id int) bool {
-		return m.Bitmap[id].WithoutRoleBit() != uuid
+		return m.Bitmap[id].WithoutRoleBit() != want.Day0BitmapUUID
 	})
-	isOffered := slices.Contains(holders, drbd.Day0NodeID)
-	if isOffered && !p.mayHaveIncompleteDay0Bitmap(v.Number, m) {
+	if !slices.Contains(holders, drbd.Day0NodeID) {
+		p.out.LostDay0Bitmaps = append(p.out.LostDay0Bitmaps, v.Number)
 		return
 	}
-	p.out.LostDay0Bitmaps = append(p.out.LostDay0Bitmaps, v.Number)
-	if !isOffered {
-		return
-	}
-	// Node ID 0 comes last, so that an interrupted attempt is repeated.
-	for i, id := range slices.Backward(holders) {
-		isFirst := i == len(holders)-1
-		p.addCommand(provider.EffectModify,
-			fmt.Sprintf("withdraw the unreliable day-0 bitmap of volume %d from node ID %d", v.Number, id),
-			p.setGICommand(v, drbd.WithdrawDay0GI(id, uuid, m.History, isFirst))...)
+	withdrawal := p.day0WithdrawalSteps(v, m, holders)
+	blocks := p.o.Lower[v.Number].Blocks
+	canComplete := want.HasDay0Bitmap && blocks != nil && v.MetaPath == "" && !m.NeedsMove
+	switch {
+	case p.hasUnusableDay0Bitmap(m) || (m.Unclean && !canComplete):
+		p.out.LostDay0Bitmaps = append(p.out.LostDay0Bitmaps, v.Number)
+		p.out.Steps = append(p.out.Steps, withdrawal...)
+	case m.Unclean:
+		c := day0Completion{blocks: blocks, bitmap: m.bitmap(), slots: m.day0Slots(holders), withdrawal: withdrawal}
+		p.out.Steps = append(p.out.Steps, provider.Step{Func: c.run, Effect: provider.EffectModify,
+			Why: fmt.Sprintf("add the allocated blocks of volume %d to its day-0 bitmap", v.Number)})
+		p.addCommand(provider.EffectModify, fmt.Sprintf("mark the metadata of volume %d as clean", v.Number),
+			p.metaCommand(v, "apply-al")...)
 	}
 }
 
-// mayHaveIncompleteDay0Bitmap lists the ways in which DRBD 9.3.3 loses track of written blocks.
-func (p *planner) mayHaveIncompleteDay0Bitmap(volume int, m Metadata) bool {
-	// If a peer has lost its disk meanwhile, DRBD keeps its slot, and later takes that for a day-0 bitmap without
-	// filling it (drbd_nl.c, drbd_adm_attach and clear_peer_slot).
-	hasStaleSlot := slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
+// day0WithdrawalSteps move the UUID of a day-0 bitmap to the history, so that a new disk that asks for it gets a full
+// sync. Node ID 0 comes last, so that an interrupted attempt is repeated.
+func (p *planner) day0WithdrawalSteps(v Volume, m Metadata, holders []int) (steps []provider.Step) {
+	for i, id := range slices.Backward(holders) {
+		gi := drbd.WithdrawDay0GI(id, p.w.Meta[v.Number].Day0BitmapUUID, m.History, i == len(holders)-1)
+		steps = append(steps, provider.Step{Cmd: new(hostio.Command(p.setGICommand(v, gi)...)),
+			Effect: provider.EffectModify,
+			Why:    fmt.Sprintf("withdraw the unreliable day-0 bitmap of volume %d from node ID %d", v.Number, id)})
+	}
+	return steps
+}
+
+// hasUnusableDay0Bitmap reports whether a resize was interrupted while it rewrote the bitmap, or whether a peer has
+// lost its disk meanwhile. DRBD keeps the slot of that peer, and later takes it for a day-0 bitmap without filling it
+// (drbd_nl.c, drbd_adm_attach and clear_peer_slot).
+func (p *planner) hasUnusableDay0Bitmap(m Metadata) bool {
+	return m.NoActivityLog || slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
 		return n.Diskless && slices.Contains(m.Slots, n.NodeID)
 	})
-	// At the end of a resync, DRBD records that the disk is UpToDate just before it writes the bitmap. A disk that has
-	// outlived its connections is past that moment.
-	mayHaveEndedResync := p.hasCrashedAfterResync(volume) && len(m.Connected) > 0
-	// A Secondary marks a write only when the Primary has confirmed it, which can be after the demotion has saved the
-	// bitmap. Those marks are then only in memory and in an activity log that DRBD does not apply.
-	mayHaveUnsavedMarks := m.Unclean && !m.HadPrimary
-	return hasStaleSlot || m.NoActivityLog || mayHaveEndedResync || mayHaveUnsavedMarks
+}
+
+// day0Completion marks the blocks that a thin pool has allocated. All others read as zeros, so the bitmap is then
+// complete, whatever DRBD has lost.
+type day0Completion struct {
+	blocks layer.Blocks
+	bitmap onDiskBitmap
+	slots  []int
+	// withdrawal is executed if that fails, so that the disk can be attached nevertheless.
+	withdrawal []provider.Step
+}
+
+func (c day0Completion) run(ctx context.Context, h hostio.Host) error {
+	allocated, cause := c.blocks.Allocated(ctx)
+	if cause == nil {
+		cause = c.bitmap.mark(ctx, c.blocks, allocated, c.slots)
+	}
+	if cause == nil {
+		return nil
+	}
+	for _, s := range c.withdrawal {
+		if err := provider.Execute(ctx, h, s); err != nil {
+			return errors.Join(cause, err)
+		}
+	}
+	return nil
 }
 
 // reportLostDay0Bitmaps repeats what a plan has found, until the controller no longer counts on those bitmaps.
@@ -136,29 +172,18 @@ func (s day0Seed) readFreshMetadata(ctx context.Context, h hostio.Host) (Metadat
 		return Metadata{}, err
 	}
 	m, err := ParseDumpMD(string(r.Stdout), string(r.Stderr), r.ExitCode)
-	if err == nil && (!m.IsFresh() || m.NeedsMove || m.bmOffset <= 0 || len(s.peers) > m.MaxPeers) {
+	if err == nil && (!m.IsFresh() || m.NeedsMove || len(m.Slots) > 0 || len(s.peers) > m.MaxPeers) {
 		err = errors.New("the metadata is not the one that was just created")
 	}
 	return m, err
 }
 
-func (s day0Seed) writeBitmap(ctx context.Context, m Metadata) (err error) {
+func (s day0Seed) writeBitmap(ctx context.Context, m Metadata) error {
 	allocated, err := s.blocks.Allocated(ctx)
 	if err != nil {
 		allocated = []hostio.Extent{{Length: m.bmOffset}} // a later sync is then slow, but complete
 	}
-	disk, err := s.blocks.OpenForWriting(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
-	bitmap := onDiskBitmap{dataBytes: m.bmOffset, blockBytes: m.BitmapBlockBytes, slots: m.MaxPeers}
-	for offset, part := range bitmap.encode(allocated, len(s.peers)) {
-		if _, err := disk.WriteAt(part, m.bmOffset+offset); err != nil {
-			return fmt.Errorf("cannot write the bitmap: %w", err)
-		}
-	}
-	return disk.Sync()
+	return m.bitmap().mark(ctx, s.blocks, allocated, m.day0Slots(nil)[len(s.peers):])
 }
 
 // dump returns the input of "drbdmeta restore-md", without the content of the bitmap. It has the size that DRBD would

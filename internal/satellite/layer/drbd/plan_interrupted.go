@@ -30,21 +30,16 @@ func (p *planner) restartInterruptedResync(v Volume, m Metadata) {
 // flushResyncs covers the end of a resync on a disk with external metadata. DRBD then flushes only the metadata, so
 // after a power cut the disk can be UpToDate without its last blocks. A record exists from before a resync can begin
 // until the data has been flushed. A disk that has crashed with that record must be compared with its peers.
-// The record also covers the last changes of a day-0 bitmap; see checkDay0Bitmap.
 func (p *planner) flushResyncs() error {
 	for _, v := range p.w.Resource.volumes() {
-		isExternal := v.MetaPath != ""
-		if p.w.Preview || (!isExternal && !p.w.Meta[v.Number].HasDay0Bitmap && !p.o.ResyncRecords[v.Number]) {
+		if p.w.Preview || v.MetaPath == "" {
 			continue
 		}
-		if isExternal && !p.isAttached(v.Number) && p.hasCrashedAfterResync(v.Number) {
+		isRecorded, m := p.o.ResyncRecords[v.Number], p.o.Lower[v.Number].Meta
+		if isRecorded && !p.isAttached(v.Number) && m.Unclean && !m.Inconsistent {
 			p.out.IsUnverified = true
 		}
-		d, _ := p.device(v.Number)
-		// A disk that is being created has a resync only if it starts Inconsistent, which the satellite sees.
-		isNew := p.w.Meta[v.Number].Create != nil && !isExternal
-		mayBeTarget := d.Disk == drbd.DiskInconsistent || (!isNew && p.mayBeSyncTarget(v.Number))
-		switch isRecorded := p.o.ResyncRecords[v.Number]; {
+		switch mayBeTarget := p.mayBeSyncTarget(v.Number); {
 		case mayBeTarget && !isRecorded:
 			p.out.Steps = append(p.out.Steps, provider.Step{
 				Write:  &hostio.File{Path: p.w.resyncRecordPath(v.Number), Mode: 0o600},
@@ -52,22 +47,12 @@ func (p *planner) flushResyncs() error {
 				Why: fmt.Sprintf("record that volume %d may be resynced", v.Number),
 			})
 		case !mayBeTarget && isRecorded && p.isAttached(v.Number):
-			argv := []string{"sync", v.BackingPath}
-			if isExternal {
-				argv = append(argv, v.MetaPath)
-			}
 			why := fmt.Sprintf("flush the resynced blocks of volume %d", v.Number)
-			p.addCommand(provider.EffectModify, why, argv...)
+			p.addCommand(provider.EffectModify, why, "sync", v.BackingPath, v.MetaPath)
 			p.removeResyncRecord(v.Number)
 		}
 	}
 	return nil
-}
-
-// hasCrashedAfterResync is valid for a disk that is not attached.
-func (p *planner) hasCrashedAfterResync(volume int) bool {
-	m := p.o.Lower[volume].Meta
-	return p.o.ResyncRecords[volume] && m.Unclean && !m.Inconsistent
 }
 
 func (p *planner) mayBeSyncTarget(volume int) bool {
