@@ -224,7 +224,7 @@ Try:     holdfast volume create db 10G --group replicated
          holdfast status
 Stop:    ${stop_prefix}make demo-down
 EOT
-  [ -z "$real_failed" ] || die "the real volume failed; $dir/real.log says why" "The simulated nodes are not affected."
+  [ -z "$real_failed" ] || die "the real volume failed:" "$(cat "$dir/real.log")" "The simulated nodes are not affected."
   [ ! -e "$real/done" ] || cat <<EOT
 
 The real volume 'files' is mounted on $real/mnt. Write to it, and its charts in the web UI show that I/O.
