@@ -36,8 +36,10 @@ type Device struct {
 	holders map[string]bool
 	loop    *loop
 	// thin is set for a thin logical volume.
-	thin   storage
-	opener openHandler
+	thin storage
+	// rejectsWriters is set for a ZFS volume with readonly=on. It can still be opened for reading.
+	rejectsWriters bool
+	opener         openHandler
 }
 
 // openHandler is notified when a device is opened and closed. It can reject the open, as DRBD does without
@@ -49,6 +51,9 @@ type openHandler interface {
 
 // writeAsUser opens the device, calls write and closes the device again.
 func (d *Device) writeAsUser(write func()) error {
+	if d.rejectsWriters {
+		return fmt.Errorf("write %s: %w", d.Path, syscall.EROFS)
+	}
 	if d.opener != nil {
 		if err := d.opener.onOpen(); err != nil {
 			return fmt.Errorf("open %s: %w", d.Path, err)

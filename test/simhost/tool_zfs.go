@@ -152,7 +152,7 @@ func (z *ZFS) addVolume(v *dataset) {
 	z.datasets[v.name] = v
 }
 
-// setProperty models zfs set for a user property and for refreservation=none or auto.
+// setProperty models zfs set for a user property, for readonly and for refreservation=none or auto.
 func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 	key, value, _ := strings.Cut(c.Argv[1], "=")
 	s := z.datasets[c.Argv[2]]
@@ -166,6 +166,8 @@ func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 			return fail(1, "cannot set property for '%s': size is greater than available space", s.name)
 		}
 		s.thin = false
+	case key == "readonly" && s.kind == "volume":
+		s.dev.rejectsWriters = value == "on"
 	case strings.Contains(key, ":"):
 		s.props = maps.Clone(s.props)
 		if s.props == nil {
@@ -367,6 +369,10 @@ func (z *ZFS) row(s *dataset, fields []string) (string, bool) {
 		"volblocksize": "-",
 		"origin":       "-",
 		"keystatus":    "-",
+		"readonly":     "off",
+	}
+	if s.dev != nil && s.dev.rejectsWriters {
+		v["readonly"] = "on"
 	}
 	if s.kind != "snapshot" {
 		v["available"] = fmt.Sprint(z.available(s.name))

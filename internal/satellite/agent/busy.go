@@ -32,7 +32,7 @@ func gracePeriod(p *v1.ApiCallRc) time.Duration {
 	if slices.ContainsFunc(transientErrors(), func(e string) bool { return strings.Contains(text, e) }) {
 		return transientTimeout
 	}
-	if p.RetCode.Number() == v1.FailInUse.Number() {
+	if code := p.RetCode.Number(); code == v1.FailInUse.Number() || code == v1.FailResourceBusy.Number() {
 		return busyTimeout
 	}
 	return 0

@@ -26,8 +26,8 @@ func (w *planner) planStop(volumes []link.Volume) {
 	}
 }
 
-// planStorageStop takes those steps of a deletion that only remove the device, if its pool has any. It leaves errors
-// to the deletion.
+// planStorageStop takes those steps of a deletion that only remove the device, or makes it read-only. The next round
+// finds a user who has opened it just before. It leaves errors to the deletion.
 func (w *planner) planStorageStop(v link.Volume) {
 	pd := poolDevice{volume: v.Number, pool: v.Pool, uuid: v.UUID, remove: true}
 	pool, prov, obs, err := w.poolOf(pd)
@@ -40,6 +40,10 @@ func (w *planner) planStorageStop(v link.Volume) {
 	w.recordStorage(v.Number, pd, have, false)
 	if have.Open {
 		w.fail(w.inUseError(pd, have))
+		return
+	}
+	if stopper, ok := prov.(provider.Stopper); ok {
+		w.add(w.annotateStorageSteps(pd, prov, stopper.PlanStop(pool, want, have)))
 		return
 	}
 	steps, _ := prov.PlanDelete(pool, want, have)

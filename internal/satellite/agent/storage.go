@@ -317,7 +317,7 @@ func (w *planner) removeSteps(
 	}
 	if have != nil && have.UUID == want.UUID && have.Open {
 		if !w.previewsRelease() {
-			return nil, w.inUseError(pd, have)
+			return nil, w.removalError(pd, have)
 		}
 		closed := *have
 		closed.Open = false
@@ -331,6 +331,18 @@ func (w *planner) removeSteps(
 
 // previewsRelease reports whether the plan is a preview in which the layers above release an open device first.
 func (w *planner) previewsRelease() bool { return w.preview && len(w.layers) > 0 }
+
+// removalError returns the error for an open device whose removal has been granted. FailInUse makes the controller
+// cancel the deletion, which a reader of a stopped volume must not cause: the other volumes may be gone already.
+func (w *planner) removalError(pd poolDevice, have *provider.ObservedDevice) error {
+	if !have.ReadOnly {
+		return w.inUseError(pd, have)
+	}
+	return apierror.New(v1.FailResourceBusy,
+		"Volume %d of resource '%s' cannot be removed yet.", pd.volume, w.spec.Name).
+		Because("%s is open for reading", have.Path).
+		Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
+}
 
 func (w *planner) inUseError(pd poolDevice, have *provider.ObservedDevice) error {
 	return apierror.New(v1.FailInUse,

@@ -36,7 +36,7 @@ func (w *planner) trashSteps(
 	case pd.remove && !pd.trash:
 		steps, err = w.removeSteps(pd, pool, prov, inTrash, kept)
 	case from.Open && !w.previewsRelease():
-		err = w.inUseError(pd, from)
+		err = w.removalError(pd, from)
 	case pd.trash && from.Pinned && w.awaitsSnapshots():
 		// They would move with the volume, where their own deletion would not find them.
 		err = apierror.New(v1.FailInUse, "Resource '%s' cannot be moved to the trash yet.", w.spec.Name).

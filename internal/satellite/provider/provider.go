@@ -110,6 +110,8 @@ type ObservedDevice struct {
 	Path string
 	// Open reports whether the device is in use, as far as the tool can determine.
 	Open bool
+	// ReadOnly reports that the device cannot be opened for writing. Only a Stopper sets it.
+	ReadOnly bool `json:",omitempty"`
 	// Notes pass provider-specific details, such as the loop device or the backing file, from Scan to the
 	// provider's Plan methods.
 	Notes map[string]string
@@ -238,6 +240,14 @@ type Releaser interface {
 	// PlanRelease returns the steps that deactivate a Holdfast volume on this node, or no steps if the volume
 	// is inactive. It returns an error if the volume is in use, and has no side effects.
 	PlanRelease(pool Pool, have *ObservedDevice) ([]Step, error)
+}
+
+// Stopper is implemented by providers that cannot remove a device without its data. Other providers stop a volume with
+// the steps of PlanDelete that have EffectDetach.
+type Stopper interface {
+	// PlanStop returns the steps that make a device ReadOnly, or no steps if it is. Plan undoes them. PlanStop has no
+	// side effects.
+	PlanStop(pool Pool, want Volume, have *ObservedDevice) []Step
 }
 
 // Renamer is implemented by providers whose kinds are capability.Renamable, and can therefore have a trash.

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Plan creates or grows the volume. It never shrinks a volume.
+// Plan creates or grows the volume, and undoes PlanStop. It never shrinks a volume.
 func (*Provider) Plan(
 	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
@@ -34,6 +34,9 @@ func (*Provider) Plan(
 			datasetName(pool, want)).
 			Because("its encryption key is not loaded").
 			Fix("Run zfs load-key -r %s.", pool.Backing).Ref("StorPool", pool.Name)
+	}
+	if have.Notes[noteStopped] != "" {
+		return planResume(pool, want, have), nil
 	}
 	if have.SizeKiB >= want.SizeKiB {
 		return nil, nil

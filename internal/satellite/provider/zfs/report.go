@@ -9,7 +9,8 @@ import (
 
 const (
 	poolFields = "name,size,allocated,free,health,readonly"
-	listFields = "name,type,used,available,volsize,volblocksize,origin,keystatus," + propUUID + "," + propFormerName
+	listFields = "name,type,used,available,volsize,volblocksize,origin,keystatus," + propUUID + "," + propFormerName +
+		",readonly," + propStopped
 )
 
 type poolRow struct {
@@ -29,6 +30,8 @@ type datasetRow struct {
 	locked     bool
 	uuid       string
 	formerName string
+	readOnly   bool
+	stopped    bool
 }
 
 // parsePools parses the output of zpool list -H -p -o poolFields. A malformed line hides only its own pool.
@@ -46,7 +49,7 @@ func parsePools(out []byte) ([]poolRow, error) {
 // parseList parses the output of zfs list -H -p -o listFields. malformed lists the names on the lines that it
 // skips.
 func parseList(out []byte) (rows []datasetRow, malformed []string, err error) {
-	malformed, err = forEachLine(out, 10, func(f []string) {
+	malformed, err = forEachLine(out, 12, func(f []string) {
 		rows = append(rows, datasetRow{
 			name:       f[0],
 			kind:       f[1],
@@ -58,6 +61,8 @@ func parseList(out []byte) (rows []datasetRow, malformed []string, err error) {
 			locked:     f[7] == "unavailable",
 			uuid:       emptyIfDash(f[8]),
 			formerName: emptyIfDash(f[9]),
+			readOnly:   f[10] == "on",
+			stopped:    f[11] == "yes",
 		})
 	})
 	return rows, malformed, err

@@ -230,6 +230,10 @@ func observedDevice(p provider.Pool, name string, r datasetRow, f scanResult) pr
 	} else if o.UUID != "" && o.Notes[noteDependents] != "" {
 		o.Notes[noteDeletedName] = deletedName(p, name, o.UUID, f)
 	}
+	o.ReadOnly = r.readOnly
+	if r.stopped {
+		o.Notes[noteStopped] = "true"
+	}
 	if r.locked {
 		o.Notes[noteLocked] = "true"
 		return o

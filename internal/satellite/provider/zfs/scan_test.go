@@ -70,7 +70,7 @@ func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 			return
 		}
 		want, h := scan(t, recordedHost(t), thickPool()), recordedHost(t)
-		line := []string{"tank/bad", "volume", "1", "1", "4096", "512", "-", "-", uuidC, "-"}
+		line := []string{"tank/bad", "volume", "1", "1", "4096", "512", "-", "-", uuidC, "-", "off", "-"}
 		line[2+column%4] = value
 		h.Responses[1].Stdout += strings.Join(line, "\t") + "\n"
 		got := scan(t, h, thickPool(), thinPool())
