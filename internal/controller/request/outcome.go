@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -46,16 +47,19 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 		}
 	}
 	cause := "waiting for the report of the last step"
+	fix := "It continues in the background; see 'resource list -r " + r.definition + "'."
 	if d, has := w.Definitions.Get(r.definition); ok && has {
-		if e := explain.Replica(w, d, res); e.Missing != "" {
-			cause = e.Missing
+		e := explain.Replica(w, d, res)
+		cause = cmp.Or(e.Missing, cause)
+		if res.Stopping {
+			fix = "It continues in the background. " + e.Correction
 		}
 	}
 	rc := v1.ApiCallRc{
 		RetCode:    v1.WarnNoEffect,
 		Message:    "The change to " + name + " is still in progress.",
 		Cause:      cause,
-		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.",
+		Correction: fix,
 		ObjRefs:    inProgress(objRefsOf(r)),
 	}
 	deletionBlocked := res.Deleting != nil &&

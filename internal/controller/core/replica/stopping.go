@@ -18,6 +18,8 @@ type Stop struct {
 	OpenOn string
 	// IsComplete means that no online node has a device anymore.
 	IsComplete bool
+	// WaitsFor lists the nodes that keep the stop from being complete.
+	WaitsFor []string
 }
 
 // CheckStop returns the progress of replicas that are being stopped entirely.
@@ -39,23 +41,25 @@ func CheckVolumeStop(w *model.World, replicas []*model.Resource) Stop {
 func checkStop(
 	w *model.World, replicas []*model.Resource, isHarmless func(*model.Resource, *model.ResourceStatus) bool,
 ) Stop {
-	out := Stop{IsComplete: true}
+	var waitsFor []string
 	for _, r := range replicas {
 		if node := userKnownTo(w, r); node != "" {
 			return Stop{OpenOn: node}
 		}
 		switch st, ok := CurrentStatus(w, r); {
 		case !w.Online(r.Node):
-			out.IsComplete = out.IsComplete && !IsNodeUndecided(w, r.Node)
+			if IsNodeUndecided(w, r.Node) {
+				waitsFor = append(waitsFor, r.Node)
+			}
 		case !ok || (st.Progress == model.ProgressWorking && !st.Waiting):
-			out.IsComplete = false
+			waitsFor = append(waitsFor, r.Node)
 		case hasProblem(st, v1.FailInUse):
 			return Stop{OpenOn: r.Node}
 		case st.Progress != model.ProgressReady && !isHarmless(r, st):
-			out.IsComplete = false
+			waitsFor = append(waitsFor, r.Node)
 		}
 	}
-	return out
+	return Stop{IsComplete: len(waitsFor) == 0, WaitsFor: waitsFor}
 }
 
 // userKnownTo returns a node on which, as far as the node of r can tell, the resource may be written to.
@@ -98,7 +102,7 @@ func IsOpenedAgain(w *model.World, r *model.Resource) bool {
 }
 
 // HasRefusedDeletion reports whether a plain volume has been open for more than a moment although its node may destroy
-// it. That remains possible after a stop, because some pools cannot remove a device without its data.
+// it. That is possible if there has been no stop, as for a single device.
 func HasRefusedDeletion(w *model.World, r *model.Resource) bool {
 	if len(r.Stack) > 1 || !IsInUse(w, r) {
 		return false

@@ -188,9 +188,7 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 			"Delete the resource on those nodes first."
 	}
 	if r.Stopping {
-		return "the deletion is waiting for all nodes to remove their devices",
-			"no data is destroyed while an application could still open it",
-			"Fix any problem that 'resource list -r " + d.Name + "' shows; the deletion then continues automatically."
+		return explainStop(w, d)
 	}
 	if replica.IsInUse(w, r) {
 		return "the deletion is waiting until the device is closed", "a process on the node has it open",
@@ -202,6 +200,21 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 				"configuration", ""
 	}
 	return "", "", ""
+}
+
+// explainStop names the nodes that hold up a deletion. A node that fails counts, because it may still be written to.
+func explainStop(w *model.World, d *model.Definition) (missing, reason, fix string) {
+	stopping := slices.DeleteFunc(w.Resources.AppendUnder(nil, d.Name), func(r *model.Resource) bool {
+		return !r.Stopping
+	})
+	nodes := "all nodes"
+	if waitsFor := replica.CheckStop(w, stopping).WaitsFor; len(waitsFor) > 0 {
+		nodes = describe.NodeNames(waitsFor)
+	}
+	return "the deletion is waiting for " + nodes + " to remove the devices",
+		"no data is destroyed while an application could still open it",
+		"Fix any problem that 'resource list -r " + d.Name + "' shows. If a node cannot be repaired now, stop the " +
+			"satellite there: the other nodes then continue, and it deletes its replica when it returns."
 }
 
 // explainWorkflows explains what the workflows that involve a replica are waiting for.

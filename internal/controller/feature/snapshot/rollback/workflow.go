@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -26,6 +27,9 @@ func waits(w *model.World, d *model.Definition) []operation.Wait {
 	case blocked != "":
 		wait.Missing, wait.Reason = "the new replicas", blocked
 		wait.Correction = Correction(w, d)
+	case d.Rollback.Stopping:
+		wait.Missing = "the removal of the devices"
+		wait.Reason, wait.Correction = describeStop(w, d)
 	case d.Deleting != nil:
 		wait.Missing = "the deletion of the old replicas"
 		wait.Reason = "they are removed first; snapshot '" + d.Rollback.SafetySnapshot + "' preserves their data"
@@ -56,4 +60,13 @@ func onlineNodes(w *model.World, d *model.Definition) []string {
 		}
 	}
 	return out
+}
+
+// describeStop names the nodes that hold up a rollback before it has deleted anything.
+func describeStop(w *model.World, d *model.Definition) (reason, correction string) {
+	reason = "no data is destroyed while an application could still open it"
+	if nodes := replica.CheckStop(w, w.Resources.AppendUnder(nil, d.Name)).WaitsFor; len(nodes) > 0 {
+		reason += " on " + describe.NodeNames(nodes)
+	}
+	return reason, "Fix any problem that 'resource list -r " + d.Name + "' shows, or cancel the rollback."
 }
