@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
@@ -41,6 +42,7 @@ func All() []engine.Rule {
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
 		forEach("record the names of NVMe initiators", touchedDefinitions, recordHostNQNs),
 		forEach("stop devices before their deletion", touchedOrOnChangedNode, stopBeforeDeletion),
+		forEach("export kept volumes again", touchedDefinitions, gateway.RestoreExports),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),

@@ -159,6 +159,8 @@ type VolumeDefinition struct {
 	Deleting *time.Time `json:",omitempty"`
 	// Stopping is set while the deletion waits for the nodes to remove their devices, and has destroyed nothing.
 	Stopping bool `json:",omitempty"`
+	// Export is what a gateway target has dropped for the deletion, and gets back if that is canceled.
+	Export *TargetVolume `json:",omitempty"`
 	// Initialized is set once a replica has held the volume's first DRBD data generation.
 	Initialized bool `json:",omitempty"`
 	// StartsBlank is set if the volume's first replica got no data from a snapshot or an existing device. SourceLost is

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -30,6 +31,17 @@ func checkOfflineUsers(w *model.World, a act) error {
 				Because("the satellite is offline, but its peers see the node as Primary").Fix(fixInUse).
 				Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 		}
+	}
+	return nil
+}
+
+// checkCancelable rejects the loss of data if the stop that precedes it could not be undone. The stop of a single
+// volume closes no connection.
+func checkCancelable(tx *model.Tx, a act) error {
+	d, ok := tx.Definitions.Get(a.Resource)
+	isEntire := ok && a.kind == kindResource && d.Deleting != nil
+	if isEntire || (a.kind == kindDisk && HasLastCopy(tx.World, a.replica)) {
+		return netoptions.CheckReconnection(tx.Base(), a.definition)
 	}
 	return nil
 }

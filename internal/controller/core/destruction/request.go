@@ -23,6 +23,9 @@ func Approve(tx *model.Tx) error {
 		if err := cmp.Or(checkOfflineUsers(tx.World, a), checkSubstitute(tx.World, a, nil)); err != nil {
 			return err
 		}
+		if err := checkCancelable(tx, a); err != nil {
+			return err
+		}
 		a.Reason = ""
 		tx.RecordDestruction(a.Destruction)
 	}

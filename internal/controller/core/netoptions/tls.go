@@ -131,8 +131,20 @@ func checkTLSConflict(before, after []prop.Level) error {
 	if conflict == "" || tlsConflict(before) != "" {
 		return nil
 	}
-	option, _ := prop.Resolve(keyTLS, after...)
-	return apierror.New(v1.FailInvalidProp, "Property '%s', set on %s, could not take effect.", keyTLS, option.Name).
+	tls, _ := prop.Resolve(keyTLS, after...)
+	// If TLS was on before, the user has set the other property.
+	if old, _ := prop.Get(keyTLS, before...); prop.IsTrue(old) {
+		for _, key := range []string{"shared-secret", "transport", "load-balance-paths"} {
+			was, _ := prop.Resolve(namespace+key, before...)
+			now, isSet := prop.Resolve(namespace+key, after...)
+			if isSet && (now.Value != was.Value || now.Name != was.Name) {
+				return apierror.New(v1.FailInvalidProp, "Property '%s', set on %s, cannot be used with TLS.",
+					namespace+key, now.Name).Because("'%s' is set on %s, and %s", keyTLS, tls.Name, conflict).
+					Fix("Use either TLS or this setting.")
+			}
+		}
+	}
+	return apierror.New(v1.FailInvalidProp, "Property '%s', set on %s, could not take effect.", keyTLS, tls.Name).
 		Because("%s", conflict).Fix("Use either TLS or the other setting.")
 }
 

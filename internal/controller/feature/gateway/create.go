@@ -269,12 +269,19 @@ func (p protocol) removeVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, 
 			return apierror.New(v1.FailInUse, "Volume %d of the %s is in use.", n, DisplayName(p.kind, t.ID)).
 				Because("the target is started").Fix("Stop the target first, and start it again afterwards.")
 		}
-		t.Volumes = slices.DeleteFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
+		var export *model.TargetVolume
+		if i := slices.IndexFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n }); i >= 0 {
+			export = new(t.Volumes[i])
+			t.Volumes = slices.Delete(t.Volumes, i, i+1)
+		}
 		d, err := apicall.FindDefinition(tx.World, t.Definition)
 		if err != nil {
 			return err
 		}
 		if vd, exists := d.Volume(n); exists {
+			vd.Export = cmp.Or(export, vd.Export)
+			tx.PutVolumeDefinition(d.Name, vd)
+			d, _ = tx.Definitions.Get(d.Name)
 			_, err = resourcedefinition.RemoveVolume(tx, d, vd)
 		}
 		return err

@@ -140,20 +140,43 @@ func Discard(tx *model.Tx, t *model.Target, id string, cause error) {
 	Start(tx, t)
 }
 
-// CancelDeletion leaves a target stopped if the deletion of its resource has been canceled, which would otherwise be
-// repeated. It does nothing for other resources.
+// CancelDeletion returns a target to its former state if the deletion of its resource has been canceled. A started
+// target is served again once the device is closed. It does nothing for other resources.
 func CancelDeletion(tx *model.Tx, definition string, cause error) {
 	t, ok := tx.TargetOf(definition)
 	if !ok || t.Deleting == nil {
 		return
 	}
 	next := *t
-	next.Deleting, next.Stopped = nil, true
+	next.Deleting = nil
 	next.Generation++
 	tx.PutTarget(&next)
 	for _, op := range slices.Collect(tx.Operations.All) {
 		if op.Running() && op.Kind == kindName && op.Resources[0] == t.Definition {
 			operation.End(tx, op.ID, cause)
 		}
+	}
+}
+
+// RestoreExports is the rule that returns a volume to its target if its deletion has been canceled.
+func RestoreExports(tx *model.Tx, d *model.Definition) {
+	for _, vd := range d.Volumes {
+		if vd.Export == nil || vd.Deleting != nil {
+			continue
+		}
+		export := *vd.Export
+		vd.Export = nil
+		tx.PutVolumeDefinition(d.Name, vd)
+		t, ok := tx.TargetOf(d.Name)
+		isReplaced := func(v model.TargetVolume) bool {
+			return v.Number == export.Number || (v.Path != "" && v.Path == export.Path)
+		}
+		if !ok || slices.ContainsFunc(t.Volumes, isReplaced) {
+			continue
+		}
+		next := *t
+		next.Volumes = append(slices.Clone(t.Volumes), export)
+		slices.SortFunc(next.Volumes, func(a, b model.TargetVolume) int { return a.Number - b.Number })
+		tx.PutTarget(&next)
 	}
 }

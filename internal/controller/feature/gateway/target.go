@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -119,6 +120,12 @@ func (p protocol) remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error)
 			DisplayName(p.kind, t.ID)).
 			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.",
 			t.Definition).Ref("Snapshot", s.Name)
+	}
+	// The resource is deleted later, when no request can be refused anymore.
+	if d, ok := tx.Definitions.Get(t.Definition); ok && t.Deleting == nil {
+		if err := netoptions.CheckReconnection(tx.World, d); err != nil {
+			return nil, err
+		}
 	}
 	MarkDeleting(tx, t)
 	return []v1.ApiCallRc{apicall.Deleted(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil

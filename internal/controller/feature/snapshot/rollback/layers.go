@@ -36,6 +36,9 @@ func checkLayers(w *model.World, d *model.Definition, s *model.SnapshotDefinitio
 // checkConnections rejects a rollback whose new replicas could not connect.
 func checkConnections(w *model.World, d *model.Definition, s *model.SnapshotDefinition) error {
 	err := netoptions.CheckRecreation(w, d)
+	if err == nil {
+		return netoptions.CheckReconnection(w, d) // it covers the tiebreaker too
+	}
 	refusal, ok := apierror.As(err)
 	if !ok {
 		return err
