@@ -201,6 +201,8 @@ func requestedCount(w *model.World, d *model.Definition, placed int) int {
 func replicaState(w *model.World, d *model.Definition, m member, replicated bool) ReplicaState {
 	r, st := m.Resource, m.status
 	switch {
+	case !m.online && w.IsNodeRevoked(r.Node):
+		return ReplicaOffline // its peers only repeat what it claims, and it is no longer trusted
 	case !m.online:
 		if replicated && isSeenUpToDate(w, r) && !replica.HasLostStorage(w, r) {
 			// Only the satellite is offline, and DRBD keeps replicating.

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/storagepool"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -87,8 +88,12 @@ func addOfflineNode(f *health.Collector, n *model.Node) {
 		Since:      st.Since.UnixMilli(),
 	}
 	if at, scheduled := replica.EvictionTime(f.World, n); scheduled {
-		alert.Cause += "; unless it returns, it is evicted at " + at.UTC().Format("15:04 UTC") +
-			", and its replicas are replaced if other nodes can take them"
+		if obstacle := redundancy.EvictionObstacle(f.World, n.Name); obstacle != "" {
+			alert.Cause += "; it is not evicted while " + obstacle
+		} else {
+			alert.Cause += "; unless it returns, it is evicted at " + at.UTC().Format("15:04 UTC") +
+				", and its replicas are replaced if other nodes can take them"
+		}
 	}
 	f.Add("node "+n.Name, "", func() v1.Alert { return alert })
 }

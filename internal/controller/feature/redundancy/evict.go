@@ -37,8 +37,16 @@ func evictOfflineNodes(tx *model.Tx) []string {
 // evictionDue reports whether a node should be evicted now, and why.
 func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 	at, scheduled := replica.EvictionTime(w, n)
-	if !scheduled || now.Before(at) || HasDRBDConnection(w, n.Name) {
+	if !scheduled || now.Before(at) || EvictionObstacle(w, n.Name) != "" {
 		return "", false
+	}
+	return "it has been offline for too long, and no node has a DRBD connection to it", true
+}
+
+// EvictionObstacle says what keeps an offline node from being evicted automatically at any time, or returns "".
+func EvictionObstacle(w *model.World, node string) string {
+	if HasDRBDConnection(w, node) {
+		return "other nodes still have a DRBD connection to it"
 	}
 	all, offline := 0, 0
 	for o := range w.Nodes.All {
@@ -55,9 +63,9 @@ func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 		percent = v
 	}
 	if limit := int(math.Round(float64(all) * float64(percent) / 100)); offline > limit {
-		return "", false
+		return "too many nodes are offline"
 	}
-	return "it has been offline for too long, and no node has a DRBD connection to it", true
+	return ""
 }
 
 // HasDRBDConnection reports whether any online node has a DRBD connection to the given node. Such a node must not be

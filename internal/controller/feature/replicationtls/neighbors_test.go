@@ -119,3 +119,47 @@ func TestSummaryFollowsTheKernels(t *testing.T) {
 		expect("unknown")
 	})
 }
+
+// A canceled deletion could not bring the connections back, and the node that has opened the device would hang.
+func TestDeletionIsRefusedIfItCouldNotBeCanceled(t *testing.T) {
+	for name, correct := range map[string]func(*fixture){
+		"daemon": func(f *fixture) { f.Node("n1").DRBD.SetTLSDaemon(simhost.TLSDaemonSupervised) },
+		"property": func(f *fixture) {
+			f.Must("PUT", dataPath, v1.VolumeModify{OverrideProps: map[string]string{keyTLS: "no"}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, "three", func(_ *testing.T, f *fixture) {
+				f.setTLS("yes")
+				f.Node("n1").DRBD.SetTLSDaemon(simhost.TLSDaemonDead)
+				settle()
+				for _, path := range []string{dataPath, dataPath + "/resources"} {
+					f.ExpectRejected("DELETE", path, nil, "'n1'", "tlshd is not running", keyTLS+" no")
+				}
+				f.expect("n1=n2 n1=n3 n2=n3")
+				f.Must("DELETE", dataPath+"/resources/n3", nil) // it is not the last copy
+				correct(f)
+				settle()
+				f.Must("DELETE", dataPath, nil)
+			})
+		})
+	}
+}
+
+func TestConflictNamesTheChangedProperty(t *testing.T) {
+	run(t, 3, "three", func(_ *testing.T, f *fixture) {
+		const key = "DrbdOptions/Net/shared-secret"
+		f.setTLS("yes")
+		f.ExpectRejected("PUT", "/v1/resource-groups/three",
+			v1.VolumeModify{OverrideProps: map[string]string{key: "hush"}}, "Property '"+key+"', set on resource group")
+	})
+}
+
+func TestReplicaOnARevokedNodeIsNotUpToDate(t *testing.T) {
+	run(t, 3, "three", func(t *testing.T, f *fixture) {
+		f.revokeN2()
+		if _, text := f.Call("GET", "/v1/volumes/data", nil); strings.Count(string(text), `"up to date"`) != 2 {
+			t.Errorf("the volume is %s", text)
+		}
+	})
+}
