@@ -279,7 +279,7 @@ func (n *Node) Start(log *slog.Logger) {
 func (n *Node) probeTLS() (d tlshd.Daemons, err error) {
 	var isRunning bool
 	if isRunning, d.IsOursRunning = n.DRBD.ProbeTLSDaemon(); isRunning {
-		d.Listening = 1
+		d.Listening, d.HasOwnCertificates = 1, n.DRBD.HasOwnCertificates()
 	}
 	return d, nil
 }

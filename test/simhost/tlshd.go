@@ -22,8 +22,10 @@ const (
 	TLSDaemonSupervised TLSDaemon = iota
 	// TLSDaemonDead is a daemon that does not run.
 	TLSDaemonDead
-	// TLSDaemonExternal is an administrator's daemon. All of them have certificates of the same CA.
+	// TLSDaemonExternal is Holdfast's daemon with an administrator's certificates. All of them have the same CA.
 	TLSDaemonExternal
+	// TLSDaemonForeign is the daemon of ktls-utils, with certificates of that CA.
+	TLSDaemonForeign
 )
 
 // SetTLSDaemon changes the state of tlshd. That does not affect established connections.
@@ -42,9 +44,17 @@ func (d *DRBD) ProbeTLSDaemon() (isRunning, isSupervised bool) {
 	return isRunning, isRunning && isSupervised
 }
 
+// HasOwnCertificates reports whether Holdfast's daemon runs with an administrator's certificates.
+func (d *DRBD) HasOwnCertificates() (has bool) {
+	d.m.withLock(func() { has = d.tlshd == TLSDaemonExternal })
+	return has
+}
+
+func (s TLSDaemon) isAdministrators() bool { return s == TLSDaemonExternal || s == TLSDaemonForeign }
+
 func (d *DRBD) hasTLSDaemon() bool {
 	isConfigured := d.m.files.at(d.tlsFile("tlshd-certificate.pem")) != nil
-	return d.tlshd == TLSDaemonExternal || (d.tlshd == TLSDaemonSupervised && isConfigured)
+	return d.tlshd.isAdministrators() || (d.tlshd == TLSDaemonSupervised && isConfigured)
 }
 
 // shakeHands models the TLS handshakes of a connection as DRBD 9.3.3 performs them. An end that has
@@ -81,8 +91,8 @@ func (l *drbdLink) logConnection(text string) {
 
 // trusts reports whether the trust store lists the peer's certificate, and whether that has the expected name.
 func (d *DRBD) trusts(peer *DRBD, name string) bool {
-	if d.tlshd == TLSDaemonExternal || peer.tlshd == TLSDaemonExternal {
-		return d.tlshd == peer.tlshd
+	if d.tlshd.isAdministrators() || peer.tlshd.isAdministrators() {
+		return d.tlshd.isAdministrators() == peer.tlshd.isAdministrators()
 	}
 	trusted, _ := d.m.readFile(d.tlsFile("tlshd-trust.pem"))
 	presented, _ := peer.m.readFile(peer.tlsFile("tlshd-certificate.pem"))

@@ -12,6 +12,8 @@ type NodeTLS struct {
 type NodeTLSReport struct {
 	// External is set if the administrator runs tlshd, with certificates of their own.
 	External bool `json:"external,omitempty"`
+	// Foreign is set if the daemon is not Holdfast's, so that it may accept clients without a certificate.
+	Foreign bool `json:"foreign,omitempty"`
 	// Problem is empty if the node is ready.
 	Problem    string `json:"problem,omitempty"`
 	Correction string `json:"correction,omitempty"`

@@ -17,6 +17,6 @@ func Probe(string) (Daemons, error) { return Daemons{}, errors.ErrUnsupported }
 func Serve(context.Context, hostio.Host, string, *slog.Logger) error { return errors.ErrUnsupported }
 
 // ServeOwnCertificates is implemented only on Linux.
-func ServeOwnCertificates(context.Context, hostio.Host, string, *slog.Logger) error {
+func ServeOwnCertificates(context.Context, hostio.Host, string, string, *slog.Logger) error {
 	return errors.ErrUnsupported
 }

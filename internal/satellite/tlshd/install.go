@@ -68,7 +68,7 @@ func (i *Installer) assess(ctx context.Context, d Daemons, probeErr error) link.
 	case !i.loadModule(ctx):
 		return problem("the kernel module tls cannot be loaded", "Install a kernel that has it.")
 	}
-	return link.NodeTLSReport{External: !d.IsOursRunning}
+	return link.NodeTLSReport{External: !d.IsOursRunning, Foreign: !d.IsOursRunning && !d.HasOwnCertificates}
 }
 
 // configOptionPattern matches the option that names a configuration file.

@@ -69,7 +69,7 @@ func TestOnlyAnUnusedDaemonIsReplaced(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			_, got := c.host.install(t)
 			hasProblem := got.Problem != ""
-			if got.External != c.isExternal || hasProblem != (c.wantProblem != "") ||
+			if got.External != c.isExternal || got.Foreign != c.isExternal || hasProblem != (c.wantProblem != "") ||
 				!strings.Contains(got.Problem, c.wantProblem) {
 				t.Errorf("%s: report = %+v", name, got)
 			}

@@ -35,8 +35,10 @@ const (
 type Daemons struct {
 	// Listening is the number of daemons that wait for the kernel's requests.
 	Listening int
-	// IsOursRunning is set if Holdfast's daemon has been started.
+	// IsOursRunning is set if Holdfast's daemon has been started with the cluster's certificates.
 	IsOursRunning bool
+	// HasOwnCertificates is set if it has been started with the user's certificates.
+	HasOwnCertificates bool
 }
 
 // Installer maintains the daemon of a node.

@@ -14,6 +14,7 @@ func checkResource(f *health.Collector, d *model.Definition, _ health.Health) {
 	for r := range f.World.Resources.Under(d.Name) {
 		if report := reportOf(f.World, d, r.Node); report != nil && isActive(r) && f.World.Online(r.Node) {
 			checkHandshakes(f, d, r.Node, report)
+			checkAuthentication(f, d, r.Node, report)
 		}
 	}
 	all := differing(f.World, d)
@@ -68,4 +69,23 @@ func checkHandshakes(f *health.Collector, d *model.Definition, node string, repo
 				Command:    "holdfast explain resource " + d.Name}
 		})
 	}
+}
+
+// checkAuthentication reports a node whose handshakes are served by a daemon that is not known to demand certificates.
+// The kernel hands them to any daemon, and the only way to prevent that would be to stop replicating.
+func checkAuthentication(f *health.Collector, d *model.Definition, node string, report *link.DRBDReport) {
+	daemon := f.World.TLSReport(node)
+	usesTLS := slices.ContainsFunc(report.Links, func(l link.DRBDLink) bool { return l.TLS })
+	if daemon == nil || !daemon.Foreign || !usesTLS {
+		return
+	}
+	f.Add("foreign tlshd "+node, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertCritical, Node: node,
+			Message: node + " may accept replication peers that have no certificate.",
+			Cause: "its handshakes are not served by Holdfast's tlshd; that of ktls-utils accepts anonymous clients, " +
+				"so a man in the middle can read and change the data",
+			Correction: "Stop that daemon, and run 'holdfast-satellite tlshd DIRECTORY' with your certificates " +
+				"instead; see docs/howto/replication-tls.md.",
+			Command: "holdfast explain node " + node}
+	})
 }

@@ -140,3 +140,16 @@ func TestOwnDaemons(t *testing.T) {
 		f.ExpectAlerts()
 	})
 }
+
+func TestForeignDaemonRaisesAnAlert(t *testing.T) {
+	run(t, 3, "three", func(_ *testing.T, f *fixture) {
+		f.Node("n1").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonForeign)
+		f.Node("n3").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		f.setTLS("yes")
+		f.expectAlert("n2 may accept replication peers", "anonymous clients")
+		f.Node("n2").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
+		settle()
+		f.ExpectAlerts()
+	})
+}

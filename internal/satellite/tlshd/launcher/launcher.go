@@ -23,10 +23,11 @@ func Main(st daemon.Streams, args []string, load func([]string) (*config.Satelli
 	if code, proceed := daemon.HandleStartup(st, binaryName, version.Get().String(), s, err); !proceed {
 		return code
 	}
-	serve, dir := tlshd.Serve, s.StateDir
+	ctx, log := context.Background(), slog.New(slog.NewTextHandler(st.Err, nil))
 	if len(s.Args) == 1 {
-		serve, dir = tlshd.ServeOwnCertificates, s.Args[0]
+		err = tlshd.ServeOwnCertificates(ctx, oshost.New(), s.StateDir, s.Args[0], log)
+	} else {
+		err = tlshd.Serve(ctx, oshost.New(), s.StateDir, log)
 	}
-	err = serve(context.Background(), oshost.New(), dir, slog.New(slog.NewTextHandler(st.Err, nil)))
 	return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 }
