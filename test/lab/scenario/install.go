@@ -184,3 +184,30 @@ func followTutorial(ctx context.Context, t *testing.T, c cluster, options string
 	}
 	return out
 }
+
+// tlsFromPackages turns TLS on under a writer, on hosts that have only what the release files install.
+func tlsFromPackages(ctx context.Context, t *testing.T, l *vm.Lab) {
+	noError(t, l.AddPackages(ctx, "tcpdump"))
+	prepareHosts(ctx, t, l)
+	c, one, three := cluster{lab: l}, l.Node(1), l.Node(3)
+	mustShell(ctx, t, one, clusterInit+"--nodes n1,n2,n3 --device /dev/vdb --yes")
+	c.runCLI(ctx, t, "volume", "create", "vol", "40M", "--group", "replicated")
+	c.startLoad(ctx, t, one, "vol")
+	expectMarker(ctx, t, one, true)
+	c.runCLI(ctx, t, "controller", "set-property", keyTLS, "yes")
+	c.awaitTLS(ctx, t, "vol", true)
+	expectMarker(ctx, t, one, false)
+
+	c.runCLI(ctx, t, "controller", "rotate-ca")
+	mustShell(ctx, t, one, "dpkg --install /root/release/holdfast-satellite_*.deb") // restarts both daemons
+	mustShell(ctx, t, three, "sync")
+	three.PowerOff()
+	noError(t, three.PowerOn(ctx))
+	c.awaitTLS(ctx, t, "vol", true)
+	awaitHealthy(ctx, t, c)
+	expectMarker(ctx, t, one, false)
+	c.stopLoad(ctx, t, one)
+	for _, n := range l.Nodes() {
+		c.verifyLoad(ctx, t, n, "vol")
+	}
+}

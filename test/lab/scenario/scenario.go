@@ -118,6 +118,8 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Targets: []string{"images"},
 			Run: satelliteImage},
 		{Name: "tls/under-load", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsUnderLoad},
+		{Name: "tls/from-packages", Modules: drbd, NewUtils: true, Targets: []string{"packages", "dist"},
+			Run: tlsFromPackages},
 		{Name: "tls/fails-closed", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsFailsClosed},
 		{Name: "tls/impostors", Modules: drbd, NewUtils: true, Binaries: true, Run: tlsImpostors},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
