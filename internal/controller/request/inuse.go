@@ -30,7 +30,7 @@ func (s *Service) awaitDeviceClosed(ctx context.Context, err error) bool {
 	definition, node := f.Refs["RscDfn"], f.Refs["Node"]
 	inUse := func(w *model.World) bool {
 		res, ok := w.Resources.Get(definition, node)
-		return ok && (replica.IsInUse(w, res) || replica.MayBePrimary(w, res))
+		return ok && replica.MayBeInUse(w, res)
 	}
 	if definition == "" || node == "" {
 		return false

@@ -112,7 +112,7 @@ func TestDeletionWaitsForConnectedPeer(t *testing.T) {
 	c := threeDisks(t)
 	c.delete("n0")
 	c.amendReport("n0", func(st *model.ResourceStatus) {
-		st.Progress = model.ProgressWorking
+		st.Progress, st.Waiting = model.ProgressWorking, true
 		st.DRBD = &link.DRBDReport{DiskKept: true, Links: []link.DRBDLink{disconnected("n1")}}
 	})
 	if !membership.IsDeletionDeferred(c.replica("n0")) {

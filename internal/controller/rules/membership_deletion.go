@@ -54,8 +54,13 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	if replica.RunsWithoutSatellite(tx.World, r) {
 		return true
 	}
-	if wasLastWriter(tx, d, r) && (isJustDeleted(tx, r) || membership.IsDeletionDeferred(r)) {
+	// A deletion that has begun is interrupted only if its node is found offline.
+	hasBegun := !isJustDeleted(tx, r) && !membership.IsDeletionDeferred(r)
+	if replica.MayWriteUnseen(tx.World, r) && (!hasBegun || (!tx.Online(r.Node) && !awaitsFirstReports(tx, d))) {
 		return true
+	}
+	if membership.IsDeletionDeferred(r) && tx.Online(r.Node) && !replica.HasScanned(tx.World, r) {
+		return true // the status may still show the connections from before the node went offline
 	}
 	if slices.ContainsFunc(others, func(o *model.Resource) bool { return hasAllData(tx, r, o, volumes) }) {
 		return false
@@ -73,20 +78,21 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	case st.DRBD.DiskKept:
 		return true
 	}
-	canReconnect := slices.ContainsFunc(others, func(o *model.Resource) bool { return !isStandAloneTo(st, o) })
-	return membership.IsDeletionDeferred(r) && canReconnect && mayHaveValidData(st, volumes)
+	return membership.IsDeletionDeferred(r) && mayHaveValidData(st, volumes)
 }
 
-// wasLastWriter reports whether r was in use when its node went offline, and needs no quorum to continue. Using another
-// replica gives those writes up.
-func wasLastWriter(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
-	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || st.InUse == nil || !*st.InUse || tx.Online(r.Node) {
+// hasDiverged reports whether the deletion of r waits for peers that DRBD refuses to give its data to.
+func hasDiverged(tx *model.Tx, r *model.Resource) bool {
+	if !membership.IsDeletionDeferred(r) || r.Diskless != model.Diskful || !tx.Online(r.Node) {
 		return false
 	}
-	quorum, _ := tx.Prop(d, replica.KeyQuorum)
-	isUsed := func(o *model.Resource) bool { return o.Node != r.Node && replica.IsInUse(tx.World, o) }
-	return quorum == drbd.QuorumOff && !slices.ContainsFunc(replicas(tx, d.Name), isUsed)
+	st, _ := tx.ResourceStatus.Get(r.Definition, r.Node)
+	if !replica.HasScanned(tx.World, r) || st.DRBD == nil || st.DRBD.Adjusting {
+		return false
+	}
+	others := remainingDiskful(tx, r)
+	canReconnect := func(o *model.Resource) bool { return !isStandAloneTo(st, o) }
+	return len(others) > 0 && !slices.ContainsFunc(others, canReconnect)
 }
 
 // awaitsFirstReports reports whether a node with a replica has neither reported nor been found offline yet.
@@ -170,7 +176,7 @@ func mayHaveValidData(st *model.ResourceStatus, volumes []int) bool {
 }
 
 // isStandAloneTo reports whether st shows a StandAlone connection to o. The data of the two replicas has then
-// diverged or will never be compared, and by deleting the replica the user has chosen which data to keep.
+// diverged or will never be compared.
 func isStandAloneTo(st *model.ResourceStatus, o *model.Resource) bool {
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
 		return model.Key(l.Peer) == model.Key(o.Node) && l.State == drbd.StandAlone

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -23,6 +24,28 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 	if decision.Changed && (!turnsOff || !isAddingThirdDisk(tx, d)) {
 		setQuorum(tx, d, decision)
 	}
+}
+
+// trackQuorumSetting maintains model.Resource.MayIgnoreQuorum. Each node enforces only the setting that it has applied.
+func trackQuorumSetting(tx *model.Tx, d *model.Definition) {
+	usesQuorum := replica.UsesQuorum(tx.World, d)
+	for _, r := range replicas(tx, d.Name) {
+		// A replica that is leaving gets no settings anymore.
+		if r.DRBD == nil || membership.IsLeaving(r) || r.MayIgnoreQuorum != usesQuorum {
+			continue
+		}
+		mayBeTold := tx.Online(r.Node) || replica.IsNodeUndecided(tx.World, r.Node)
+		if (usesQuorum && hasAppliedConfig(tx, r)) || (!usesQuorum && mayBeTold && replica.NeedsMetadata(r)) {
+			next := *r
+			next.MayIgnoreQuorum = !usesQuorum
+			tx.PutResource(&next)
+		}
+	}
+}
+
+func hasAppliedConfig(tx *model.Tx, r *model.Resource) bool {
+	st, ok := replica.CurrentStatus(tx.World, r)
+	return ok && tx.Online(r.Node) && (st.Progress == model.ProgressReady || (st.DRBD != nil && st.DRBD.ConfigApplied))
 }
 
 func mayBePartitioned(tx *model.Tx, d *model.Definition) bool {

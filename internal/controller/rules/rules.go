@@ -35,6 +35,7 @@ func All() []engine.Rule {
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
 		forEach("withhold votes in tied zones", affectedLiveDRBDDefinitions, withholdVotes),
 		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),
+		forEach("track the quorum setting", affectedLiveDRBDDefinitions, trackQuorumSetting),
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
 		forEach("review day-0 bitmaps", affectedLiveDRBDDefinitions, drbdalloc.ReviewDay0Bitmaps),

@@ -108,7 +108,8 @@ func onlyCurrentReplicaDeleted(t *testing.T) {
 	c.delete("n0")
 	reportRetained := func(links ...link.DRBDLink) {
 		c.amendReport("n0", func(st *model.ResourceStatus) {
-			st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{DiskKept: true, Links: links}
+			st.Progress, st.Waiting = model.ProgressWorking, true
+			st.DRBD = &link.DRBDReport{DiskKept: true, Links: links}
 		})
 	}
 	reportRetained(disconnected("n1"), disconnected("n2"))

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
@@ -31,7 +33,7 @@ func stopBeforeDeletion(tx *model.Tx, d *model.Definition) {
 	advanceReplicaStop(tx, d.Name)
 	advanceVolumeStop(tx, d.Name)
 	keepRefusedVolumes(tx, d.Name)
-	keepOpenedReplicas(tx, d.Name)
+	keepUsedReplicas(tx, d.Name)
 }
 
 func hasDeletion(tx *model.Tx, d *model.Definition) bool {
@@ -103,19 +105,24 @@ func advanceReplicaStop(tx *model.Tx, definition string) {
 	}
 }
 
-// keepReplicas cancels the deletion of replicas, and of their definition. Unlike replica.CancelDeletion, it grants no
-// creation, because an empty volume must never take the place of one that is gone.
+// undeleted returns r with its deletion canceled. Unlike replica.CancelDeletion, it grants no creation, because an
+// empty volume must never take the place of one that is gone.
+func undeleted(r *model.Resource) *model.Resource {
+	next := *r
+	next.Deleting, next.Stopping, next.Surplus, next.Trash = nil, false, false, ""
+	if !r.Stopping {
+		next.Volumes = slices.Clone(r.Volumes)
+		for i := range next.Volumes {
+			next.Volumes[i].Created = true
+		}
+	}
+	return &next
+}
+
+// keepReplicas cancels the deletion of replicas, and of their definition.
 func keepReplicas(tx *model.Tx, kept []*model.Resource, openOn string) {
 	for _, r := range kept {
-		next := *r
-		next.Deleting, next.Stopping, next.Surplus, next.Trash = nil, false, false, ""
-		if !r.Stopping {
-			next.Volumes = slices.Clone(r.Volumes)
-			for i := range next.Volumes {
-				next.Volumes[i].Created = true
-			}
-		}
-		tx.PutResource(&next)
+		tx.PutResource(undeleted(r))
 	}
 	d, _ := tx.Definitions.Get(kept[0].Definition)
 	next := *d
@@ -174,6 +181,11 @@ func advanceVolumeStop(tx *model.Tx, definition string) {
 			_ = destruction.RecordOpened(tx, d.Name, stop.OpenOn)
 		case !stop.IsComplete && (tx.Now.Sub(*vd.Deleting) < volumeStopTimeout || awaitsFirstReports(tx, d)):
 			continue
+		default:
+			if b := replica.UnstoppedWriter(tx.World, d.Name); b != nil {
+				vd.Deleting = nil
+				destruction.RecordBlocked(tx, d.Name, b)
+			}
 		}
 		vd.Stopping = false
 		tx.PutVolumeDefinition(d.Name, vd)
@@ -204,19 +216,44 @@ func keepRefusedVolumes(tx *model.Tx, definition string) {
 	}
 }
 
-// keepOpenedReplicas cancels the deletion of a single DRBD replica that is in use again. Its peers would not let it
-// reconnect, so its I/O would stop, or its later writes would be deleted with it.
-func keepOpenedReplicas(tx *model.Tx, definition string) {
+// keepUsedReplicas cancels the deletion of a single DRBD replica that has been used again. If it is open, its peers
+// would not let it reconnect, so its I/O would stop, or its later writes would be deleted with it. If it has diverged,
+// the user has not chosen a side yet.
+func keepUsedReplicas(tx *model.Tx, definition string) {
 	d, _ := tx.Definitions.Get(definition)
 	for _, r := range replicas(tx, definition) {
 		isSingle := d.Deleting == nil && r.DRBD != nil && r.Deleting != nil && !r.Stopping
 		isGivenUp := membership.IsLeaving(r) || !tx.Online(r.Node)
-		if !isSingle || !isGivenUp || !replica.IsOpenedAgain(tx.World, r) {
-			continue
-		}
-		if kept, err := replica.CancelDeletion(tx, d, r); err == nil {
-			tx.PutResource(kept)
-			_ = destruction.RecordOpened(tx, definition, r.Node)
+		switch {
+		case !isSingle || replica.IsAbandonedCopy(r):
+		case isGivenUp && replica.IsOpenedAgain(tx.World, r):
+			keepReplica(tx, d, r)
+			if !r.Surplus || r.Diskless == model.Diskful { // the removal of a tiebreaker has no requester
+				_ = destruction.RecordOpened(tx, definition, r.Node)
+			}
+		case hasDiverged(tx, r):
+			keepReplica(tx, d, r)
+			destruction.RecordDiverged(tx, definition, r.Node)
 		}
 	}
+}
+
+// keepReplica cancels the deletion of a running replica, and that of its node.
+func keepReplica(tx *model.Tx, d *model.Definition, r *model.Resource) {
+	if n, ok := tx.Nodes.Get(r.Node); ok && n.Deleting != nil {
+		next := *n
+		next.Deleting = nil
+		tx.PutNode(&next)
+	}
+	kept, err := replica.CancelDeletion(tx, d, r)
+	if err != nil {
+		// The checks for a new replica, or for volumes that were added meanwhile, are no reason to lose writes.
+		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: err.Error(),
+			Message: "The " + describe.ResourceName(d.Name, r.Node) + " is kept, but may be missing new volumes."})
+		kept = undeleted(r)
+	}
+	if kept.Diskless == model.Tiebreaker {
+		kept.Diskless = model.DRBDDiskless
+	}
+	tx.PutResource(kept)
 }

@@ -50,7 +50,6 @@ const maxDecisions = 8
 func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 	// If no node was found earlier, do not search again on every report. See NeedsRevisit for the retry.
 	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All
-	keepOpenedTiebreakers(tx, d)
 	for range maxDecisions {
 		in := risk.TiebreakerInput(tx.World, d)
 		in.Members = excludeEarlierDeletions(tx, d, in.Members)
@@ -70,21 +69,6 @@ func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 		}
 		if !applyDecision(tx, d, decision) {
 			return
-		}
-	}
-}
-
-// keepOpenedTiebreakers cancels the automatic deletion of tiebreakers that turn out to be in use. The decision
-// was made on a report from before they were opened.
-func keepOpenedTiebreakers(tx *model.Tx, d *model.Definition) {
-	for _, r := range replicas(tx, d.Name) {
-		deletedAutomatically := r.Surplus && r.Deleting != nil
-		if !deletedAutomatically || !replica.IsOpen(tx.World, r) || replica.IsNodeVacating(tx.World, r.Node) {
-			continue
-		}
-		if kept, err := replica.CancelDeletion(tx, d, r); err == nil {
-			kept.Diskless = model.DRBDDiskless
-			tx.PutResource(kept)
 		}
 	}
 }

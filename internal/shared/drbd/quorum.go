@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 )
 
 // Member is the view of one replica that the quorum rules need.
@@ -79,6 +80,20 @@ const (
 	QuorumMajority = "majority"
 	QuorumOff      = "off"
 )
+
+// RequiredVotes returns how many votes a value of the options quorum and quorum-minimum-redundancy asks for.
+func RequiredVotes(option string, voters int) int {
+	switch option {
+	case "", QuorumOff:
+		return 0
+	case QuorumMajority:
+		return voters/2 + 1
+	}
+	if n, err := strconv.Atoi(option); err == nil {
+		return n
+	}
+	return voters // "all"
+}
 
 // QuorumDecision is the desired value of the quorum option and the reason for it.
 type QuorumDecision struct {

@@ -220,6 +220,9 @@ type Resource struct {
 	// RanAlone means that this was the last active disk with current data, and that none has caught up with it since.
 	// If it is unknown which of two disks that was, both have the flag.
 	RanAlone bool `json:",omitempty"`
+	// MayIgnoreQuorum is set from when the node may have been told to run the disk without quorum until it has
+	// confirmed another setting.
+	MayIgnoreQuorum bool `json:",omitempty"`
 	// CurrentUntil is when the replica was last made inactive before it had fallen behind a disk that RanAlone.
 	CurrentUntil time.Time `json:",omitzero"`
 	Volumes      []Volume  `json:",omitempty"`

@@ -393,8 +393,13 @@ func TestWithdrawnVolumeBecomesTheOnlyOne(t *testing.T) {
 			map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
 		c.Node("n1").Disconnect()
 		time.Sleep(time.Minute) // simulated time; the controller does not learn of the withdrawal
+		// The deletion is refused while n1 can write.
+		c.Network.Isolate("n1")
+		time.Sleep(time.Minute) // simulated time
 		// The response is an error if n2 has already reported its full pool again.
 		c.Call("DELETE", dataPath+"/volume-definitions/0?wait=false", nil)
+		time.Sleep(2 * time.Minute) // simulated time
+		c.Network.HealAll()
 		c.Node("n2").Machine.Fill("/pool", 32<<30)
 		c.Node("n1").AllowConnections()
 		time.Sleep(20 * time.Minute)

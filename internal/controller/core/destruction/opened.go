@@ -42,13 +42,30 @@ func RecordOpened(tx *model.Tx, resource, node string) *apierror.Error {
 	failure := apierror.New(v1.FailInUse, "The deletion was canceled, because resource '%s' is in use.", resource).
 		Because("it has been opened on node '%s' since the command started", node).Fix(fixInUse).
 		Ref("RscDfn", resource).Ref("Node", node)
-	tx.PutOperation(&model.Operation{ID: tx.NewUUID(), Kind: kindDeletion, Subject: resource,
-		Resources: []string{resource}, Requester: tx.Actor, Rev: tx.Rev, Started: tx.Now, Ended: &tx.Now,
-		Problem: new(failure.RC())})
+	recordFailure(tx, resource, failure)
 	return failure
 }
 
-// FindOpened returns the record of RecordOpened for a deletion that was pending in an earlier state, or nil.
+// RecordDiverged records that the deletion of a replica was canceled because of a split brain.
+func RecordDiverged(tx *model.Tx, resource, node string) {
+	RecordBlocked(tx, resource, replica.Blocked(
+		"the replica on node '"+node+"' may have writes that the others are missing, and DRBD refuses to connect them",
+		"Choose the data to keep with 'holdfast doctor "+resource+"', or repeat the command to discard those writes."))
+}
+
+// RecordBlocked records that a deletion was canceled because it could lose writes.
+func RecordBlocked(tx *model.Tx, resource string, b *replica.Blocker) {
+	recordFailure(tx, resource, apierror.New(v1.FailInUse, "The deletion in resource '%s' was canceled.", resource).
+		Because("%s", b.Cause).Fix("%s", b.Correction).Ref("RscDfn", resource))
+}
+
+func recordFailure(tx *model.Tx, resource string, failure *apierror.Error) {
+	tx.PutOperation(&model.Operation{ID: tx.NewUUID(), Kind: kindDeletion, Subject: resource,
+		Resources: []string{resource}, Requester: tx.Actor, Rev: tx.Rev, Started: tx.Now, Ended: &tx.Now,
+		Problem: new(failure.RC())})
+}
+
+// FindOpened returns the recorded failure of a deletion that was pending in an earlier state, or nil.
 func FindOpened(earlier, now *model.World, resource string) *model.Operation {
 	d, ok := earlier.Definitions.Get(resource)
 	if !ok {

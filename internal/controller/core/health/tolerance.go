@@ -54,6 +54,22 @@ func (f *Collector) checkTolerance(d *model.Definition, h Health) {
 	})
 }
 
+// checkQuorumSetting reports offline nodes that quorum does not keep from writing.
+func (f *Collector) checkQuorumSetting(d *model.Definition) {
+	for _, node := range replica.NodesMissingQuorum(f.World, d) {
+		if replica.IsNodeUndecided(f.World, node) {
+			continue
+		}
+		f.Add("missed quorum "+node, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
+				Message:    "Quorum is not in effect on node " + node + ", so a split brain is possible.",
+				Cause:      "the node has been offline since quorum was turned on",
+				Correction: "Start its satellite. If the host is permanently lost, run 'node lost " + node + "'.",
+				Command:    "holdfast explain node " + node}
+		})
+	}
+}
+
 func (f *Collector) addInactiveVoters(d *model.Definition, nodes string) {
 	f.Add("inactive voters "+nodes, d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,

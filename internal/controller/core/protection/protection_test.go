@@ -51,7 +51,10 @@ func TestResource(t *testing.T) {
 		c.ExpectReads("new", "n1")
 
 		c.Must("PUT", data, protect("false"))
-		c.Must("DELETE", data+"/volume-definitions/0", nil)
+		c.Node("n1").Start(c.Logger())
+		time.Sleep(time.Minute)
+		c.Node("n1").Machine.SetFaults(clustertest.FailCommands("drbdadm", "drbdsetup")) // the deletion stays pending
+		c.Must("DELETE", data+"/volume-definitions/0?wait=false", nil)
 		c.ExpectRejected("PUT", data, protect("true"), "being deleted")
 	})
 }

@@ -189,6 +189,9 @@ func MayBePrimary(w *model.World, r *model.Resource) bool {
 	return isSeenAs(w, r, func(role string) bool { return role != drbd.RoleSecondary })
 }
 
+// MayBeInUse reports whether r is in use according to its node, or may be according to its peers.
+func MayBeInUse(w *model.World, r *model.Resource) bool { return IsInUse(w, r) || MayBePrimary(w, r) }
+
 // isSeenAs reports whether an online peer is connected to r, and sees it in a matching role.
 func isSeenAs(w *model.World, r *model.Resource, matches func(role string) bool) bool {
 	for _, o := range Replicas(w, r.Definition) {
@@ -393,17 +396,6 @@ func isRetainingDisk(w *model.World, r *model.Resource) bool {
 // RunsWithoutSatellite reports whether the node of r has been found offline, although a peer is connected to it.
 func RunsWithoutSatellite(w *model.World, r *model.Resource) bool {
 	return !w.Online(r.Node) && !IsNodeUndecided(w, r.Node) && isConnectedToAnyPeer(w, r)
-}
-
-// MayWriteUnseen reports whether the disk of r may be getting writes that no other node knows of, because its node is
-// offline and needs no quorum. An eviction gives such writes up.
-func MayWriteUnseen(w *model.World, r *model.Resource) bool {
-	d, isDefined := w.Definitions.Get(r.Definition)
-	if !isDefined || r.DRBD == nil || w.Online(r.Node) || !HasActiveDisk(r) || IsIncomplete(w, r) {
-		return false
-	}
-	quorum, _ := w.Prop(d, KeyQuorum)
-	return quorum == drbd.QuorumOff
 }
 
 // IsConfirmedDisconnected reports whether at least one peer has reported its DRBD state and no peer is

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -47,7 +48,7 @@ func checkStop(
 		switch st, ok := CurrentStatus(w, r); {
 		case !w.Online(r.Node):
 			out.IsComplete = out.IsComplete && !IsNodeUndecided(w, r.Node)
-		case !ok || (st.Progress == model.ProgressWorking && !st.Waiting):
+		case !ok || !HasScanned(w, r):
 			out.IsComplete = false
 		case hasProblem(st, v1.FailInUse):
 			return Stop{OpenOn: r.Node}
@@ -56,6 +57,29 @@ func checkStop(
 		}
 	}
 	return out
+}
+
+// HasScanned reports whether the status of r describes the result of its current instruction, which may be waiting.
+func HasScanned(w *model.World, r *model.Resource) bool {
+	st, ok := CurrentStatus(w, r)
+	return ok && !isBusy(st)
+}
+
+func isBusy(st *model.ResourceStatus) bool {
+	return st.Progress == model.ProgressWorking && !st.Waiting
+}
+
+// UnstoppedWriter is OfflineWriter at the end of a stop. A replica that is down stays so without the controller, but
+// the stop of single volumes expires.
+func UnstoppedWriter(w *model.World, definition string) *Blocker {
+	return unseenWriter(w, definition, func(r *model.Resource) bool {
+		if !HasScanned(w, r) {
+			return true
+		}
+		st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
+		isDown := desired.Resource(w, r).Inactive && st.Progress == model.ProgressReady
+		return !w.Online(r.Node) && !isDown
+	})
 }
 
 // userKnownTo returns a node on which, as far as the node of r can tell, the resource may be written to.

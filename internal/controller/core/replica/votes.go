@@ -106,31 +106,32 @@ func areConnected(w *model.World, a, b *model.Resource) bool {
 // voteCount holds the total and present votes of diskful and diskless members as seen by DRBD on one node.
 type voteCount struct{ diskful, diskfulPresent, diskless, disklessPresent int }
 
+func (n *voteCount) add(isDisk, isPresent bool) {
+	total, present := &n.diskless, &n.disklessPresent
+	if isDisk {
+		total, present = &n.diskful, &n.diskfulPresent
+	}
+	*total++
+	if isPresent {
+		*present++
+	}
+}
+
 // countVotes counts the votes as DRBD on the node of o does. A removed replica counts as an absent voter
 // until that node has run forget-peer for it. A replica on an offline node also counts as absent, even if it
 // is still reported as connected, because the controller detects a power failure several seconds before DRBD
 // does.
 func countVotes(w *model.World, d *model.Definition, rs []*model.Resource, o *model.Resource) voteCount {
 	n := voteCount{diskful: 1, diskfulPresent: 1}
-	add := func(disk, isPresent bool) {
-		total, present := &n.diskless, &n.disklessPresent
-		if disk {
-			total, present = &n.diskful, &n.diskfulPresent
-		}
-		*total++
-		if isPresent {
-			*present++
-		}
-	}
 	for _, p := range rs {
 		if p != o && (membership.HasDiskVote(p) || isDisklessVoter(p)) {
-			add(membership.HasDiskVote(p), areConnected(w, o, p) && w.Online(p.Node))
+			n.add(membership.HasDiskVote(p), areConnected(w, o, p) && w.Online(p.Node))
 		}
 	}
 	st, reported := w.ResourceStatus.Get(o.Definition, o.Node)
 	for _, f := range d.DRBD.FormerPeers {
 		if !reported || st.DRBD == nil || st.DRBD.Forgotten[f.NodeID] != f.Sequence {
-			add(f.HadDisk, false)
+			n.add(f.HadDisk, false)
 		}
 	}
 	return n

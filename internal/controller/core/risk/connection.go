@@ -1,6 +1,10 @@
 package risk
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+)
 
 // WithoutConnection returns a clause that says why closing the connection between two nodes could harm a node that
 // uses the resource, or "". The users lose no more than if one of the two nodes failed.
@@ -12,7 +16,7 @@ func (l Layout) WithoutConnection(a, b string) (cause string) {
 		return l.describe(l.inUse) + " use it at the same time"
 	}
 	ends := l.selectMembers(func(node string) bool { return strings.EqualFold(node, a) || strings.EqualFold(node, b) })
-	if required(l.quorum, l.diskVotes.len()) == 0 && ends&^l.disks == 0 {
+	if drbd.RequiredVotes(l.quorum, l.diskVotes.len()) == 0 && ends&^l.disks == 0 {
 		return "it has no quorum, so both disks could be used at the same time"
 	}
 	for i := range l.members {

@@ -7,8 +7,6 @@
 package risk
 
 import (
-	"strconv"
-
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
@@ -114,11 +112,11 @@ func (l Layout) keepsQuorum(i int, alive, diskVotes set) bool {
 	switch {
 	case !l.quorate.has(i):
 		return false // a tiebreaker preserves quorum, but never restores it
-	case required(l.quorum, disks) == 0:
+	case drbd.RequiredVotes(l.quorum, disks) == 0:
 		return true
-	case (present & l.upToDate).len() < required(l.minRedundancy, disks):
+	case (present & l.upToDate).len() < drbd.RequiredVotes(l.minRedundancy, disks):
 		return false
-	case presentDisks >= required(l.quorum, disks):
+	case presentDisks >= drbd.RequiredVotes(l.quorum, disks):
 		return true
 	}
 	isTie := l.quorum == drbd.QuorumMajority && 2*presentDisks == disks
@@ -130,18 +128,4 @@ func (l Layout) keepsQuorum(i int, alive, diskVotes set) bool {
 func (l Layout) losesTiebreakers(present set) bool {
 	failedDisks := l.disks & l.running &^ l.attached
 	return l.disks.len() > 2 && failedDisks&^present != 0 && (present&l.upToDate).len() < 2
-}
-
-// required returns the number of votes that a value of DRBD's options quorum and quorum-minimum-redundancy asks for.
-func required(option string, voters int) int {
-	switch option {
-	case "", drbd.QuorumOff:
-		return 0
-	case drbd.QuorumMajority:
-		return voters/2 + 1
-	}
-	if n, err := strconv.Atoi(option); err == nil {
-		return n
-	}
-	return voters // "all"
 }

@@ -3,7 +3,9 @@ package risk
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -49,7 +51,8 @@ func (a *Assessor) requiredKeys(d *model.Definition) []string {
 func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
 	l := Of(a.w, d)
 	t := a.ofLayout(d, l)
-	t.MaySplit = l.isReplicated && l.disks.len() > 1 && 2*required(l.quorum, l.disks.len()) <= l.disks.len()
+	needsMajority := 2*drbd.RequiredVotes(l.quorum, l.disks.len()) > l.disks.len()
+	t.MaySplit = l.isReplicated && l.disks.len() > 1 && (!needsMajority || len(replica.NodesMissingQuorum(a.w, d)) > 0)
 	return t, l.disks != 0
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
@@ -207,9 +208,25 @@ func TestDeletingABackupSparesARollback(t *testing.T) {
 		defer c.Close()
 		b := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		c.WriteData("n3", "after")
+		// The nodes go offline after the stop, because the rollback fails if they could still write.
+		hasStopped := func() bool {
+			d, _ := c.World().Definitions.Get("aa")
+			return d.Rollback != nil && !d.Rollback.Stopping
+		}
+		for _, node := range []string{"n1", "n2"} {
+			c.Node(node).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+				if hasStopped() && p.Op == simhost.OpRun && !p.After {
+					return simhost.Fault{Kind: simhost.Fail, Exit: 1}
+				}
+				return simhost.Fault{}
+			}))
+		}
 		c.Must("POST", "/v1/resource-definitions/aa/snapshot-rollback/"+b.OriginSnap+"?wait=false", nil)
-		c.Node("n1").Disconnect()
-		c.Node("n2").Disconnect()
+		clustertest.Await(t, "the replicas have stopped", hasStopped)
+		for _, node := range []string{"n1", "n2"} {
+			c.Node(node).Disconnect()
+			c.Node(node).Machine.SetFaults(nil)
+		}
 		time.Sleep(time.Minute)
 		c.Must("DELETE", clustertest.BackupsPath+"?id="+b.ID, nil)
 		time.Sleep(time.Minute)

@@ -55,7 +55,7 @@ func runsNowhere(f *health.Collector, d *model.Definition) bool {
 		return false
 	}
 	return !slices.ContainsFunc(slices.Collect(h.Members), func(r *model.Resource) bool {
-		return replica.IsInUse(f.World, r) || replica.MayBePrimary(f.World, r)
+		return replica.MayBeInUse(f.World, r)
 	})
 }
 

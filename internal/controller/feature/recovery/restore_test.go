@@ -391,7 +391,7 @@ func TestTrashKeepsTheMasterPassphrase(t *testing.T) {
 func (c fixture) deleteVolumeWithoutN1() (before, after func()) {
 	c.Must("POST", webPath+"/volume-definitions", newVolume())
 	settle()
-	c.Node("n1").Stop()
+	c.PowerOff("n1")
 	settle()
 	before = c.BackUpDatabase()
 	c.Must("DELETE", webPath+"/volume-definitions/1", nil)

@@ -163,7 +163,7 @@ func admitRemoval(w *model.World, c change) *replica.Blocker {
 			"none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
 			fixReconnect+" 'node lost "+source.Node+"' discards that data.")
 	case replica.MayWriteUnseen(w, source):
-		return replica.Blocked("its node is offline and, without quorum, may have been writing to it",
+		return replica.Blocked("its node is offline or has yet to report, and may have been writing to it",
 			"Bring the node online. 'node lost "+source.Node+"' discards those writes.")
 	case len(replica.NodesNeedingDisk(w, source)) > 0:
 		return replica.Blocked("other nodes would lose quorum", fixReconnect)

@@ -128,7 +128,7 @@ func cancelSurplusRequests(tx *model.Tx, d *model.Definition, want int) {
 		isWaiting := isOnlyRequested(r) && replica.WillBeDiskful(tx.World, r) && r.Props[replica.KeyMigrateFrom] == ""
 		switch {
 		case !isWaiting || replica.EventualDiskfulCount(tx.World, d.Name) <= want:
-		case isUsed(tx.World, r):
+		case replica.MayBeInUse(tx.World, r):
 			_, _ = replica.StartRemoveDisk(tx, r, model.DRBDDiskless) // that cannot fail for a disk without data
 		default:
 			replica.Delete(tx, r)

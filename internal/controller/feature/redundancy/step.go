@@ -155,7 +155,7 @@ func awaitRemoval(tx *model.Tx, d *model.Definition) string {
 		fail(tx, d, "another request has canceled the removal of the old disk")
 		return ""
 	case m.KeepsAccess || source.Diskless == model.Tiebreaker: // stays as a diskless replica
-	case !isUsed(tx.World, source):
+	case !replica.MayBeInUse(tx.World, source):
 		replica.Delete(tx, source)
 	}
 	finishMove(tx, d)
@@ -195,7 +195,7 @@ func abandon(tx *model.Tx, d *model.Definition) {
 	switch {
 	case !replica.WillBeDiskful(tx.World, target) || replica.IsUpToDate(tx.World, target): // nothing to undo
 	case mayBeLastCopy(tx.World, target): // it is kept
-	case d.Moves.TargetIsNew && !isUsed(tx.World, target):
+	case d.Moves.TargetIsNew && !replica.MayBeInUse(tx.World, target):
 		replica.Delete(tx, target)
 	default:
 		_, _ = replica.StartRemoveDisk(tx, target, model.DRBDDiskless) // it fails only for the last disk
@@ -213,10 +213,6 @@ func isOnlyRequested(r *model.Resource) bool {
 
 func setPhase(tx *model.Tx, d *model.Definition, phase model.MovePhase) {
 	setPlan(tx, d.Name, &model.MovePlan{Operation: d.Moves.Operation, Moves: d.Moves.Moves, Phase: phase})
-}
-
-func isUsed(w *model.World, r *model.Resource) bool {
-	return replica.IsInUse(w, r) || replica.MayBePrimary(w, r)
 }
 
 func offline(w *model.World, node string) string {

@@ -84,7 +84,7 @@ func unmakeAvailable(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 			apicall.Info(v1.InfoNoop, "Resource '"+name+"' has no replica on node '"+n.Name+"'."),
 		}, nil
 	}
-	if replica.IsInUse(tx.World, res) || replica.MayBePrimary(tx.World, res) {
+	if replica.MayBeInUse(tx.World, res) {
 		return nil, inUseError(res)
 	}
 	var out []v1.ApiCallRc

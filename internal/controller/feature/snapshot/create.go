@@ -255,7 +255,7 @@ func checkPools(
 func nodeUsing(w *model.World, r *model.Resource) string {
 	for _, o := range replica.Replicas(w, r.Definition) {
 		sameData := r.DRBD != nil || o.Node == r.Node
-		if sameData && (replica.IsInUse(w, o) || replica.MayBePrimary(w, o)) {
+		if sameData && replica.MayBeInUse(w, o) {
 			return o.Node
 		}
 	}

@@ -86,15 +86,15 @@ func TestRollbackFailsIfAReplicaIsOpenedLate(t *testing.T) {
 	}
 }
 
-func TestRollbackFailsIfANodeWithoutSatelliteOpensItsReplicaLate(t *testing.T) {
+func TestRollbackIsRefusedWhileANodeWithoutSatelliteIsConnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var set atomic.Pointer[trap]
-		c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer { return opener{p, &set} })
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.Node("n3").Stop()
 		time.Sleep(time.Minute) // simulated time
-		rollBackWhileOpening(t, c, &set, "n3", func(r wire.Resource) bool { return r.Name == "aa" && r.Inactive })
+		c.ExpectRejected("POST", rollbackAA+"s1", nil, "'n3' is offline")
+		c.WriteData("n3", "late")
 		c.ExpectData("aa", "late", "n1", "n2")
 	})
 }

@@ -166,7 +166,7 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 	}
 	if membership.IsDeletionDeferred(r) && !w.Online(r.Node) {
 		return "the deletion is waiting for node '" + r.Node + "'", "its replica may be the only one with the latest " +
-				"data: no other replica is known to be UpToDate and to have been connected to it most recently",
+				"data: no other replica is known to have all writes, and DRBD can accept more without its satellite",
 			"Bring the node back online and reconnect it to the other replicas. Deleting those replicas too, " +
 				"or running 'node lost " + r.Node + "', discards the data."
 	}
@@ -349,6 +349,10 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 		Observed: in.Current,
 		Reason:   q.Reason,
 	}}
+	if nodes := replica.NodesMissingQuorum(w, d); len(nodes) > 0 {
+		out[0].Missing = "the setting on " + describe.NodeNames(nodes) + "; until then, a split brain is possible"
+		out[0].Correction = "Start the satellite, or use 'node lost' if the host is permanently lost."
+	}
 	t := drbd.DecideTiebreaker(in)
 	e := v1.Explanation{Object: "tiebreaker of " + describe.DefinitionName(d.Name), Desired: "none", Reason: t.Reason}
 	needed, _ := drbd.NeedsTiebreaker(in)

@@ -287,6 +287,11 @@ func RemoveVolume(tx *model.Tx, d *model.Definition, v model.VolumeDefinition) (
 				Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
 	}
+	mayHaveData := v.Deleting == nil && (v.Initialized || !replica.IsReplicated(d))
+	if b := replica.OfflineWriter(tx.World, d.Name); b != nil && mayHaveData {
+		return nil, apierror.New(v1.FailNotConnected, "Cannot delete volume %d of resource '%s'.", v.Number, d.Name).
+			Because("%s", b.Cause).Fix("%s", b.Correction).Ref("RscDfn", d.Name)
+	}
 	now := tx.Now
 	next := *d
 	next.Volumes = slices.Clone(d.Volumes)

@@ -25,6 +25,11 @@ func advanceStopping(tx *model.Tx, d *model.Definition) {
 	if !stop.IsComplete {
 		return
 	}
+	if b := replica.UnstoppedWriter(tx.World, d.Name); b != nil {
+		abandon(tx, d, rollbackError(d, &model.SnapshotDefinition{Name: d.Rollback.Snapshot}, v1.FailNotConnected,
+			b.Cause, b.Correction))
+		return
+	}
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Snapshot)
 	if !ok {
 		abandon(tx, d, failureError(d, "the snapshot no longer exists").Fix("Roll back to another snapshot."))

@@ -66,6 +66,9 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 			return err
 		}
 	}
+	if b := replica.OfflineWriter(w, d.Name); b != nil {
+		return rollbackError(d, s, v1.FailNotConnected, b.Cause, b.Correction)
+	}
 	if !placed {
 		return rollbackError(d, s, v1.FailNotFoundResource, "the resource has no replicas",
 			"Use 'snapshot resource restore' to recreate it.")
@@ -98,7 +101,7 @@ func rollbackError(d *model.Definition, s *model.SnapshotDefinition, code v1.Cod
 func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefinition, r *model.Resource) error {
 	_, hasSnapshot := s.OnNode(r.Node)
 	switch {
-	case replica.IsInUse(w, r), replica.MayBePrimary(w, r):
+	case replica.MayBeInUse(w, r):
 		return rollbackError(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'",
 			"Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").
 			Ref("Node", r.Node)
