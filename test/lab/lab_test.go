@@ -135,8 +135,9 @@ const diagnosticsTimeout = 20 * time.Second
 func drbdDiagnostics(ctx context.Context, n *vm.Node) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), diagnosticsTimeout)
 	defer cancel()
-	out, err := n.Shell(ctx,
-		"test ! -d /sys/module/drbd || drbdsetup status --verbose --statistics; dmesg | grep -a drbd | tail -150")
+	out, err := n.Shell(ctx, `test ! -d /sys/module/drbd || drbdsetup status --verbose --statistics
+grep '[1-9]' /sys/block/*/inflight /sys/block/*/dm/suspended || true # where I/O hangs
+dmesg | grep -a drbd | tail -150`)
 	if err != nil {
 		out += err.Error()
 	}
