@@ -373,6 +373,9 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 	fmt.Fprintf(&b, "}\n# al-extents 1237;\nla-size-sect %d;\nbm-byte-per-bit %d;\ndevice-uuid 0x%016X;\n"+
 		"la-peer-max-bio-size 0;\nal-stripes %d;\nal-stripe-size-4k %d;\n",
 		d.AgreedKiB*2, d.BlockBytes, d.Device, d.ALStripes, d.ALStripeKiB/4)
+	for _, id := range slices.Sorted(maps.Keys(d.Slots)) {
+		fmt.Fprintf(&b, "bitmap[%d] {\n   # at 0kB\n    0x%016X;\n}\n", d.Slots[id], len(d.Dirty[id]))
+	}
 	return b.String()
 }
 

@@ -63,6 +63,7 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 			return ok("")
 		}
 		md.moveTo(dev.size())
+		clear(md.Dirty) // the real tool misplaces them
 		d.recordSize(o.args[0], dev)
 	case "apply-al":
 		md.Unclean = false
@@ -193,8 +194,10 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 			md.UpToDate = u == 1
 		case i == 11:
 			md.Flagged[id] = u == 1
+		case i == 14:
+			md.NeedsFullSync[id] = u == 1
 		default:
-			return notModeled(c, "set-gi with flags other than consistent, up-to-date and connected")
+			return notModeled(c, "set-gi with flags other than consistent, up-to-date, connected and full-sync")
 		}
 	}
 	if !o.has("force") {

@@ -23,6 +23,14 @@ func (b storageBlocks) Allocated(ctx context.Context) ([]hostio.Extent, error) {
 	return out, err
 }
 
+// diskClaimer is implemented by a Config.Disks that can open a device exclusively.
+type diskClaimer interface {
+	ClaimDisk(ctx context.Context, path string) (hostio.Disk, error)
+}
+
 func (b storageBlocks) OpenForWriting(ctx context.Context) (hostio.Disk, error) {
+	if claimer, ok := b.agent.cfg.Disks.(diskClaimer); ok {
+		return claimer.ClaimDisk(ctx, b.device.Path)
+	}
 	return b.agent.cfg.Disks.OpenDisk(ctx, b.device.Path, true)
 }

@@ -159,7 +159,7 @@ type Device struct {
 type Blocks interface {
 	// Allocated returns, in order, the ranges that may hold data.
 	Allocated(ctx context.Context) ([]hostio.Extent, error)
-	// OpenForWriting opens the device.
+	// OpenForWriting opens the device exclusively.
 	OpenForWriting(ctx context.Context) (hostio.Disk, error)
 }
 

@@ -36,7 +36,7 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 		return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	limit := orDefault(h.MaxOutputBytes, DefaultMaxOutputBytes)
-	stdout, stderr := &limitedBuffer{limit: limit}, &limitedBuffer{limit: limit}
+	stdout, stderr := &limitedBuffer{limit: limit, line: c.Line}, &limitedBuffer{limit: limit}
 	// CommandContext is not used because it would kill only the process, not its group.
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
 	p.Env = append(environmentWithoutLocale(os.Environ()), c.Env...)
@@ -158,6 +158,8 @@ type limitedBuffer struct {
 	buf       []byte
 	limit     int
 	truncated bool
+	// line, if set, takes the complete lines out of the buffer.
+	line func(string)
 }
 
 // Write never fails, so that a command with too much output is not interrupted halfway.
@@ -169,5 +171,12 @@ func (w *limitedBuffer) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	w.buf = append(w.buf, p...)
+	if w.line != nil {
+		end := bytes.LastIndexByte(w.buf, '\n') + 1
+		for text := range strings.Lines(string(w.buf[:end])) {
+			w.line(text)
+		}
+		w.buf = append(w.buf[:0], w.buf[end:]...)
+	}
 	return len(p), nil
 }

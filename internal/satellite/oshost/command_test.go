@@ -45,6 +45,17 @@ func TestRunReturnsOutputAndExitCode(t *testing.T) {
 	}
 }
 
+func TestRunByLineHasNoLimit(t *testing.T) {
+	h, count, last := New(), 0, ""
+	h.MaxOutputBytes = 64 << 10
+	_, err := hostio.RunByLine(t.Context(), h, sh(`seq 100000; printf end`), func(line string) {
+		count, last = count+1, line
+	})
+	if err != nil || count != 100001 || last != "end" {
+		t.Errorf("got %d lines, the last line %q and the error %v", count, last, err)
+	}
+}
+
 func TestRunUsesNoShell(t *testing.T) {
 	argv := []string{"echo", "$HOME", "a b", "*", "; exit 9"}
 	res, err := New().Run(t.Context(), hostio.Command(argv...))

@@ -27,12 +27,20 @@ type disk struct {
 
 // OpenDisk opens a block device or an image file.
 func (h *Host) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
+	if write {
+		return openDisk(ctx, path, os.O_RDWR)
+	}
+	return openDisk(ctx, path, os.O_RDONLY)
+}
+
+// ClaimDisk opens a block device for writing. It fails if the device is mounted or attached, and prevents both.
+func (*Host) ClaimDisk(ctx context.Context, path string) (hostio.Disk, error) {
+	return openDisk(ctx, path, os.O_RDWR|os.O_EXCL)
+}
+
+func openDisk(ctx context.Context, path string, flags int) (hostio.Disk, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
-	}
-	flags := os.O_RDONLY
-	if write {
-		flags = os.O_RDWR
 	}
 	f, err := os.OpenFile(path, flags, 0)
 	if err != nil {

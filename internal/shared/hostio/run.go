@@ -33,6 +33,8 @@ type Cmd struct {
 	Timeout time.Duration
 	// Realtime requests that ordinary threads do not preempt the command, if the host permits that.
 	Realtime bool `json:",omitempty"`
+	// Line is set by RunByLine. A host that limits Result.Stdout passes each line to it instead.
+	Line func(string) `json:"-"`
 }
 
 // SecretPath is the file from which a command reads Cmd.Secret. It is a pipe, so the secret is never stored.
@@ -129,4 +131,16 @@ func RunChecked(ctx context.Context, h Host, c Cmd) (Result, error) {
 		return r, &ExitError{Cmd: c, Result: r}
 	}
 	return r, nil
+}
+
+// RunByLine is Host.Run for a command whose output grows with the data of a volume. It passes each line of the standard
+// output to line, and leaves Result.Stdout empty. After an error, line may still be called.
+func RunByLine(ctx context.Context, h Host, c Cmd, line func(string)) (Result, error) {
+	c.Line = line
+	r, err := h.Run(ctx, c)
+	for text := range strings.Lines(string(r.Stdout)) {
+		line(text)
+	}
+	r.Stdout = nil
+	return r, err
 }

@@ -46,6 +46,7 @@ func newNode(name string, net *simhost.Network, f *simhost.Fabric, s *simhost.Se
 	n := &node{name: name, machine: m, drbd: simhost.NewDRBD(m, net), lvm: simhost.NewLVM(m)}
 	simhost.NewLUKS(m)
 	simhost.NewCaches(m)
+	n.lvm.AddThinDump()
 	simhost.NewNVMe(m, f)
 	simhost.NewBcache(m)
 	simhost.NewThrottles(m)

@@ -240,3 +240,26 @@ func day0StaleSlot(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.checkBackingDevices(ctx, t, map[string]string{"vol": want}, 3)
 }
+
+// grownWhileDown leaves the disk with the newer data as a power cut during a resize does: its device has grown, and its
+// metadata is still at the former end. drbdmeta then misplaces the out-of-sync marks.
+func grownWhileDown(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, n1, n2 := bringUpOvercommitted(ctx, t, l), l.Node(1), l.Node(2)
+	v := sparseVolume{"vol", 1 << 9}
+	c.createEmpty(ctx, t, v, "n1", "n2")
+	c.awaitDisks(ctx, t, v.name, upToDate, upToDate)
+	for _, n := range l.Nodes() {
+		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
+	}
+	mustShell(ctx, t, n2, "drbdsetup down vol")
+	c.fill(ctx, t, v, n1)
+	mustShell(ctx, t, n1, "drbdsetup down vol; lvextend -qq -L 2G vg/vol_00000")
+	for _, n := range l.Nodes() {
+		noError(t, n.StartSatellite(ctx))
+	}
+	c.awaitDisks(ctx, t, v.name, upToDate, upToDate)
+	const disk = "/dev/vg/vol_00000"
+	if got, want := v.checksum(ctx, t, n2, disk), v.checksum(ctx, t, n1, disk); got != want {
+		t.Errorf("the disk that was behind has the checksum %s, want %s", got, want)
+	}
+}

@@ -134,6 +134,7 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "replicated/day0-sync-faults", Nodes: 3, Modules: drbd, Binaries: true, Run: day0SyncFaults},
 		{Name: "replicated/day0-stale-slot", Modules: drbd, Binaries: true, Run: day0StaleSlot},
 		{Name: "replicated/day0-unused-power-cut", Nodes: 2, Modules: drbd, Binaries: true, Run: day0UnusedPowerCut},
+		{Name: "replicated/grown-while-down", Nodes: 2, Modules: drbd, Binaries: true, Run: grownWhileDown},
 		{Name: "replicated/thin-replica-added", Nodes: 2, Modules: drbd, Binaries: true, Run: thinReplicaAdded},
 		{Name: "bench/stall-after-power-loss", Modules: drbd, Binaries: true, Run: stallAfterPowerLoss},
 		{Name: "bench/fio-against-stock", Nodes: 2, Modules: drbd, Binaries: true, Run: fioAgainstStock},

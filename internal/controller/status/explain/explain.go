@@ -340,6 +340,7 @@ func explainFirstSync(w *model.World, d *model.Definition) []v1.Explanation {
 		return nil
 	case len(day0) == 0:
 		e.Observed = "full (all blocks)"
+		e.Reason = "there is no proof of which blocks were written, or most were; see docs/operations/tuning.md"
 	case len(full) == 0:
 		e.Observed = "short (only the written blocks)"
 	default:

@@ -20,3 +20,6 @@ func (m Metadata) WithNetKiB(kib int64) Metadata {
 	m.bmOffset = kib << 10
 	return m
 }
+
+// RunDumpMD exposes runDumpMD.
+var RunDumpMD = runDumpMD

@@ -124,8 +124,7 @@ func (a giReader) read(ctx context.Context, out *link.InspectVolume, attached bo
 		out.Problem = "the resource file lists no disk"
 		return nil
 	}
-	res, err := a.h.Run(ctx, hostio.Command("drbdmeta", "--force", strconv.Itoa(a.v.Minor), "v09", path,
-		index, "dump-md"))
+	res, err := runDumpMD(ctx, a.h, "drbdmeta", "--force", strconv.Itoa(a.v.Minor), "v09", path, index, "dump-md")
 	if err != nil {
 		return fmt.Errorf("cannot read DRBD metadata on %s: %w", path, err)
 	}

@@ -42,6 +42,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	failed := report.failedVolumes()
 	desired.SkipDisk, desired.Preview = desired.SkipDisk || len(failed) > 0, in.Preview
 	desired.Restart = desired.Restart && !l.hasRestarted(in.Resource)
+	desired.ReportLostDay0Bitmap = func(volume int) { l.recordLostDay0Bitmap(in.Resource.Name, volume) }
 	desired.RecentReconnects = l.recentReconnects(in.Resource.Name)
 	desired.Forget = l.peersToForget(in.Resource, &o, probed, scanned.tools.Kernel)
 	var waiting []string
@@ -129,6 +130,7 @@ func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) Obs
 		FailedHandshakes: probed.failedHandshakes,
 		Stalls:           probed.stalls,
 		ZeroingRecords:   probed.zeroingRecords,
+		MoveRecords:      probed.moveRecords,
 		ResyncRecords:    probed.resyncRecords,
 		Lower:            map[int]BackingDevice{},
 		Others:           scanned.states,

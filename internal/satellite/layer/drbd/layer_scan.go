@@ -89,8 +89,8 @@ type probeResult struct {
 	stopTimeLeft time.Duration
 	// zeroingRecords contains, by volume number, the record of the range that was zeroed for a resize.
 	zeroingRecords map[int][]byte
-	// resyncRecords is that of ObservedState.
-	resyncRecords map[int]bool
+	// resyncRecords and moveRecords are those of ObservedState.
+	resyncRecords, moveRecords map[int]bool
 	// verifyLogs contains the kernel log's verification results for volumes with out-of-sync marks.
 	verifyLogs map[peerVolume]verifyLog
 }
@@ -116,7 +116,10 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 	if p.zeroingRecords, err = readZeroingRecords(ctx, h, in, &w); err != nil {
 		return nil, err
 	}
-	if p.resyncRecords, err = readResyncRecords(ctx, h, in.Resource.DRBD, &w); err != nil {
+	if p.resyncRecords, err = findRecords(ctx, h, in.Resource.DRBD, w.resyncRecordPath); err != nil {
+		return nil, err
+	}
+	if p.moveRecords, err = findRecords(ctx, h, in.Resource.DRBD, w.moveRecordPath); err != nil {
 		return nil, err
 	}
 	state, running := scanned.states[in.Resource.Name]
@@ -205,7 +208,7 @@ func (p *probeResult) inspectDisk(
 	if v.ExternalMeta {
 		path, index = dev.Parts[metaSuffix].Path, "flex-external"
 	}
-	r, err := h.Run(ctx, hostio.Command("drbdmeta", "--force", strconv.Itoa(v.Minor), "v09", path, index, "dump-md"))
+	r, err := runDumpMD(ctx, h, "drbdmeta", "--force", strconv.Itoa(v.Minor), "v09", path, index, "dump-md")
 	if err != nil {
 		return fmt.Errorf("cannot check for DRBD metadata on %s: %w", path, err)
 	}

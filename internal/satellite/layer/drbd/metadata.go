@@ -1,6 +1,7 @@
 package drbd
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 // Metadata is the on-disk metadata of a volume, as printed by drbdmeta dump-md.
@@ -34,6 +36,8 @@ type Metadata struct {
 	Bitmap map[int]drbd.UUID
 	// Slots lists the node IDs that have a bitmap slot.
 	Slots []int
+	// Marked lists the node IDs toward which blocks are out of sync.
+	Marked []int
 	// FullSync lists the node IDs toward which all blocks become out of sync when the disk is attached.
 	FullSync []int
 	// KnownPeers lists the node IDs that were once in the cluster or that a peer has reported. Until they are
@@ -107,6 +111,31 @@ const (
 
 const noMetadataMessage = "No valid meta data found"
 
+// runDumpMD runs a command line of drbdmeta dump-md. The bitmaps of a volume with scattered writes take hundreds of
+// megabytes, so it keeps only one line with marks of each.
+func runDumpMD(ctx context.Context, h hostio.Host, argv ...string) (hostio.Result, error) {
+	var kept []byte
+	var isInBitmap, hasMarks bool
+	r, err := hostio.RunByLine(ctx, h, hostio.Command(argv...), func(line string) {
+		switch {
+		case strings.HasPrefix(line, "bitmap["):
+			isInBitmap, hasMarks = true, false
+		case strings.HasPrefix(line, "}"):
+			isInBitmap = false
+		case isInBitmap && (hasMarks || !nonzeroWord.MatchString(line)):
+			return
+		case isInBitmap:
+			hasMarks = true
+		}
+		kept = append(kept, line...)
+	})
+	if err != nil {
+		return r, err
+	}
+	r.Stdout = kept
+	return r, nil
+}
+
 // ParseDumpMD parses the result of drbdmeta dump-md, or of get-gi if only the presence of metadata matters.
 // Any result other than valid metadata or an explicit report that there is none is an error.
 func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
@@ -117,7 +146,7 @@ func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
 		return Metadata{}, fmt.Errorf("drbdmeta dump-md: exit code %d: %s", code, abbreviate(stderr))
 	}
 	m := Metadata{Found: true, NodeID: -1, Bitmap: map[int]drbd.UUID{}, slotOwners: map[int]int{}}
-	d := dumpParser{md: &m, peer: -1}
+	d := dumpParser{md: &m, peer: -1, slot: -1}
 	for line := range strings.Lines(stdout) {
 		if err := d.parseLine(strings.TrimSpace(line)); err != nil {
 			return Metadata{}, fmt.Errorf("drbdmeta dump-md: %w", err)
@@ -132,15 +161,19 @@ func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
 }
 
 var (
-	peerLine  = regexp.MustCompile(`^peer\[([0-9]{1,2})\]`)
-	plainLine = regexp.MustCompile(`^(?:# ?)?([a-z_-]+) +("?[-0-9A-Za-zx]+"?);?(?: *#.*)?$`)
+	peerLine    = regexp.MustCompile(`^peer\[([0-9]{1,2})\]`)
+	bitmapLine  = regexp.MustCompile(`^bitmap\[([0-9]{1,2})\]`)
+	nonzeroWord = regexp.MustCompile(`0x0*[1-9A-Fa-f]`)
+	plainLine   = regexp.MustCompile(`^(?:# ?)?([a-z_-]+) +("?[-0-9A-Za-zx]+"?);?(?: *#.*)?$`)
 )
 
 // dumpParser parses the output of dump-md line by line.
 type dumpParser struct {
 	md *Metadata
 	// peer is the node ID of the peer block being parsed, or -1 outside a peer block.
-	peer      int
+	peer int
+	// slot is that of the bitmap being parsed, or -1.
+	slot      int
 	inHistory bool
 	seen      map[string]bool
 }
@@ -160,7 +193,14 @@ func (d *dumpParser) parseLine(l string) error {
 	case strings.HasPrefix(l, "history-uuids"):
 		d.inHistory = true
 	case l == "}":
-		d.peer, d.inHistory = -1, false
+		d.peer, d.slot, d.inHistory = -1, -1, false
+	case bitmapLine.MatchString(l):
+		d.slot, _ = strconv.Atoi(bitmapLine.FindStringSubmatch(l)[1])
+	case d.slot >= 0:
+		owner, isUsed := d.md.slotOwners[d.slot]
+		if isUsed && !slices.Contains(d.md.Marked, owner) && nonzeroWord.MatchString(l) {
+			d.md.Marked = append(d.md.Marked, owner)
+		}
 	case d.inHistory:
 		return d.parseHistoryLine(l)
 	default:

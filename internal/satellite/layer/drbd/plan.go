@@ -93,6 +93,8 @@ type DesiredState struct {
 	// Preview requests the steps of all rounds, including steps that normally wait for a change on other
 	// nodes.
 	Preview bool
+	// ReportLostDay0Bitmap is called by a step that has to withdraw a bitmap instead of completing it.
+	ReportLostDay0Bitmap func(volume int)
 }
 
 // DesiredMetadata is the desired metadata of one volume, with the grants that apply to it.
@@ -155,6 +157,8 @@ type ObservedState struct {
 	ZeroingRecords map[int][]byte
 	// ResyncRecords contains the volumes whose last resync may not have been flushed.
 	ResyncRecords map[int]bool
+	// MoveRecords contains the volumes whose bitmaps may have been misplaced; see moveOfflineMetadata.
+	MoveRecords map[int]bool
 	// ThinSpace is that of layer.Input.
 	ThinSpace map[int]layer.ThinSpace
 	// Lower maps volume numbers to backing devices.

@@ -52,13 +52,14 @@ func (p *planner) checkDay0Bitmap(v Volume, m Metadata) {
 	}
 	withdrawal := p.day0WithdrawalSteps(v, m, holders)
 	blocks := p.o.Lower[v.Number].Blocks
-	canComplete := want.HasDay0Bitmap && blocks != nil && v.MetaPath == "" && !m.NeedsMove
+	canComplete := want.HasDay0Bitmap && blocks != nil && v.MetaPath == ""
 	switch {
-	case p.hasUnusableDay0Bitmap(m) || (m.Unclean && !canComplete):
+	case p.hasUnusableDay0Bitmap(v.Number, m) || (m.Unclean && !canComplete):
 		p.out.LostDay0Bitmaps = append(p.out.LostDay0Bitmaps, v.Number)
 		p.out.Steps = append(p.out.Steps, withdrawal...)
 	case m.Unclean:
-		c := day0Completion{blocks: blocks, bitmap: m.bitmap(), slots: m.day0Slots(holders), withdrawal: withdrawal}
+		c := day0Completion{blocks: blocks, bitmap: m.bitmap(), slots: m.day0Slots(holders), withdrawal: withdrawal,
+			reportLoss: func() { p.w.ReportLostDay0Bitmap(v.Number) }}
 		p.out.Steps = append(p.out.Steps, provider.Step{Func: c.run, Effect: provider.EffectModify,
 			Why: fmt.Sprintf("add the allocated blocks of volume %d to its day-0 bitmap", v.Number)})
 		p.addCommand(provider.EffectModify, fmt.Sprintf("mark the metadata of volume %d as clean", v.Number),
@@ -78,11 +79,12 @@ func (p *planner) day0WithdrawalSteps(v Volume, m Metadata, holders []int) (step
 	return steps
 }
 
-// hasUnusableDay0Bitmap reports whether a resize was interrupted while it rewrote the bitmap, or whether a peer has
-// lost its disk meanwhile. DRBD keeps the slot of that peer, and later takes it for a day-0 bitmap without filling it
-// (drbd_nl.c, drbd_adm_attach and clear_peer_slot).
-func (p *planner) hasUnusableDay0Bitmap(m Metadata) bool {
-	return m.NoActivityLog || slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
+// hasUnusableDay0Bitmap reports whether a resize has damaged the bitmap, or whether a peer has lost its disk meanwhile.
+// DRBD keeps the slot of that peer, and later takes it for a day-0 bitmap without filling it (drbd_nl.c,
+// drbd_adm_attach and clear_peer_slot).
+func (p *planner) hasUnusableDay0Bitmap(volume int, m Metadata) bool {
+	isMisplaced := m.NeedsMove || p.o.MoveRecords[volume]
+	return isMisplaced || m.NoActivityLog || slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
 		return n.Diskless && slices.Contains(m.Slots, n.NodeID)
 	})
 }
@@ -95,6 +97,7 @@ type day0Completion struct {
 	slots  []int
 	// withdrawal is executed if that fails, so that the disk can be attached nevertheless.
 	withdrawal []provider.Step
+	reportLoss func()
 }
 
 func (c day0Completion) run(ctx context.Context, h hostio.Host) error {
@@ -105,12 +108,19 @@ func (c day0Completion) run(ctx context.Context, h hostio.Host) error {
 	if cause == nil {
 		return nil
 	}
+	c.reportLoss()
 	for _, s := range c.withdrawal {
 		if err := provider.Execute(ctx, h, s); err != nil {
 			return errors.Join(cause, err)
 		}
 	}
 	return nil
+}
+
+func (l *Layer) recordLostDay0Bitmap(resource string, volume int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lostDay0Bitmaps[markedVolume{resource: resource, peerVolume: peerVolume{volume: volume}}] = true
 }
 
 // reportLostDay0Bitmaps repeats what a plan has found, until the controller no longer counts on those bitmaps.
@@ -167,7 +177,7 @@ func (s day0Seed) write(ctx context.Context, h hostio.Host) error {
 
 // readFreshMetadata asks drbdmeta where the bitmap is, because the user's data ends there.
 func (s day0Seed) readFreshMetadata(ctx context.Context, h hostio.Host) (Metadata, error) {
-	r, err := hostio.RunChecked(ctx, h, hostio.Command(append(s.drbdmeta, "dump-md")...))
+	r, err := runDumpMD(ctx, h, append(s.drbdmeta, "dump-md")...)
 	if err != nil {
 		return Metadata{}, err
 	}

@@ -131,16 +131,13 @@ func (p *planner) prepareMetadata(v Volume) error {
 	if err := p.validateMetadata(v, l, create); err != nil {
 		return err
 	}
-	if l.Meta.NeedsMove {
-		p.addCommand(provider.EffectModify,
-			fmt.Sprintf("move the metadata of volume %d to the end of its enlarged device", v.Number),
-			p.metaCommand(v, "check-resize")...)
-	}
+	p.moveOfflineMetadata(v, l.Meta)
 	if create != nil && l.Meta.IsFresh() {
 		return p.setInitialGIs(v, *create, l.Meta)
 	}
 	p.restartInterruptedResync(v, l.Meta)
 	p.checkDay0Bitmap(v, l.Meta)
+	p.replaceMisplacedMarks(v, l.Meta)
 	return nil
 }
 

@@ -76,14 +76,14 @@ func (w *DesiredState) resyncRecordPath(volume int) string {
 	return filepath.Join(w.Dir, ".backup", fmt.Sprintf("%s.%d.resync", w.Resource.FullName(), volume))
 }
 
-// readResyncRecords returns the volumes that have the record of flushResyncs.
-func readResyncRecords(ctx context.Context, h hostio.Host, d *link.DRBD, w *DesiredState) (map[int]bool, error) {
+// findRecords returns the volumes that have a file at the given path.
+func findRecords(ctx context.Context, h hostio.Host, d *link.DRBD, path func(volume int) string) (map[int]bool, error) {
 	if d == nil {
 		return nil, nil
 	}
 	out := map[int]bool{}
 	for _, v := range d.Volumes {
-		record, err := readFile(ctx, h, w.resyncRecordPath(v.Number))
+		record, err := readFile(ctx, h, path(v.Number))
 		if err != nil {
 			return nil, err
 		}

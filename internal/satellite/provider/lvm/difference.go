@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -36,29 +37,71 @@ func (p *Provider) Differences(
 	if err != nil {
 		return nil, err
 	}
+	if base == nil {
+		if isExternal, err := hasExternalOrigin(ctx, h, b, snap); err != nil || isExternal {
+			return []hostio.Extent{{Length: math.MaxInt64}}, err // any block may hold data
+		}
+	}
 	select {
 	case p.readingMetadata <- struct{}{}:
 		defer func() { <-p.readingMetadata }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	target := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thinPool) + "-tpool"
-	if _, err := hostio.RunChecked(ctx, h,
-		hostio.Command("dmsetup", "message", target, "0", "reserve_metadata_snap")); err != nil {
-		return nil, fmt.Errorf("cannot reserve a metadata snapshot of thin pool %s; if no other process is using it, "+
-			"release it with 'dmsetup message %s 0 release_metadata_snap': %w",
-			b.qualifiedName(b.thinPool), target, err)
+	release, err := reserveMetadataSnapshot(ctx, h, b)
+	if err != nil {
+		return nil, err
 	}
-	defer func() {
-		_, releaseErr := hostio.RunChecked(context.WithoutCancel(ctx), h,
-			hostio.Command("dmsetup", "message", target, "0", "release_metadata_snap"))
-		err = errors.Join(err, releaseErr)
-	}()
-	r, err := hostio.RunChecked(ctx, h, tool)
+	defer func() { err = errors.Join(err, release()) }()
+	var parser differenceParser
+	r, err := hostio.RunByLine(ctx, h, tool, parser.parseLine)
+	if err == nil && r.ExitCode != 0 {
+		err = &hostio.ExitError{Cmd: tool, Result: r}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the metadata of thin pool %s: %w", b.qualifiedName(b.thinPool), err)
 	}
-	return parseDifferences(r.Stdout)
+	return parser.result()
+}
+
+// reservationRecords is where a file says that a metadata snapshot is the satellite's.
+const reservationRecords = "/var/lib/linstor.d"
+
+// reserveMetadataSnapshot takes the pool's only metadata snapshot. That survives a crash, so a record allows releasing
+// it later. Without the record, it may be in use by an administrator's tool.
+func reserveMetadataSnapshot(ctx context.Context, h hostio.Host, b backing) (release func() error, err error) {
+	name := mapperName(b.vg) + "-" + mapperName(b.thinPool)
+	target, record := "/dev/mapper/"+name+"-tpool", reservationRecords+"/."+name+".metadata-snapshot"
+	send := func(message string) error {
+		_, err := hostio.RunChecked(context.WithoutCancel(ctx), h,
+			hostio.Command("dmsetup", "message", target, "0", message))
+		return err
+	}
+	forget := func() error { return h.Remove(context.WithoutCancel(ctx), record) }
+	if _, err := h.ReadFile(ctx, record); err == nil {
+		_ = send("release_metadata_snap") // it fails if the crash came before the reservation
+	}
+	_ = h.WriteFile(ctx, hostio.File{Path: record}) // a missing record matters only after a crash
+	if err := send("reserve_metadata_snap"); err != nil {
+		return nil, fmt.Errorf("cannot reserve a metadata snapshot of thin pool %s; if no other process is using it, "+
+			"release it with 'dmsetup message %s 0 release_metadata_snap': %w",
+			b.qualifiedName(b.thinPool), target, errors.Join(err, forget()))
+	}
+	return func() error {
+		if err := send("release_metadata_snap"); err != nil {
+			return err
+		}
+		return forget()
+	}, nil
+}
+
+// hasExternalOrigin reports whether the unallocated blocks of an active thin volume come from another device. Holdfast
+// creates no such volume, but can adopt one. lvs does not show that for its snapshots.
+func hasExternalOrigin(ctx context.Context, h hostio.Host, b backing, v *provider.ObservedDevice) (bool, error) {
+	const fieldsWithoutOrigin = 5 // start, length, "thin", pool, thin ID
+	r, err := hostio.RunChecked(ctx, h,
+		hostio.Command("dmsetup", "table", "/dev/mapper/"+mapperName(b.vg)+"-"+mapperName(v.Name)))
+	return len(strings.Fields(string(r.Stdout))) != fieldsWithoutOrigin, err
 }
 
 // differenceCommand returns the command that lists the blocks of one snapshot, or that compares two
@@ -92,61 +135,75 @@ func thinID(ctx context.Context, h hostio.Host, b backing, v *provider.ObservedD
 // mapperName escapes a name for use as a component of a device-mapper name.
 func mapperName(s string) string { return strings.ReplaceAll(s, "-", "--") }
 
-// parseDifferences parses the output of thin_delta or thin_dump. It returns all ranges except those that are
-// the same in both volumes, and merges adjacent ranges.
-func parseDifferences(text []byte) ([]hostio.Extent, error) {
-	d := xml.NewDecoder(strings.NewReader(string(text)))
-	var out []hostio.Extent
-	blockBytes, sawVolume := int64(0), false
-	for {
-		token, err := d.Token()
+// differenceParser parses the output of thin_delta or thin_dump, which never break a line within an element. It
+// collects all ranges except those that are the same in both volumes, and merges adjacent ranges.
+type differenceParser struct {
+	extents               []hostio.Extent
+	blockBytes            int64
+	sawVolume, isComplete bool
+	err                   error
+}
+
+func (p *differenceParser) parseLine(line string) {
+	d := xml.NewDecoder(strings.NewReader(line))
+	for p.err == nil {
+		token, err := d.RawToken()
 		if errors.Is(err, io.EOF) {
-			break
+			return
 		}
-		if err != nil {
-			return nil, fmt.Errorf("cannot parse thin pool metadata: %w", err)
+		p.err = err
+		switch el := token.(type) {
+		case xml.StartElement:
+			p.err = p.parseElement(el)
+		case xml.EndElement:
+			p.isComplete = el.Name.Local == "superblock"
 		}
-		el, isStart := token.(xml.StartElement)
-		if !isStart {
-			continue
-		}
-		n := numericAttrs(el)
-		begin, length := n["begin"], n["length"]
-		switch el.Name.Local {
-		case "superblock":
-			blockBytes = n["data_block_size"] * sectorBytes
-			continue
-		case "diff", "device":
-			sawVolume = true
-			continue
-		case "same":
-			continue
-		case "different", "left_only", "right_only": // a range that differs
-		case "range_mapping":
-			begin = n["origin_begin"]
-		case "single_mapping":
-			begin, length = n["origin_block"], 1
-		default:
-			return nil, fmt.Errorf("cannot parse thin pool metadata: unknown element %q", el.Name.Local)
-		}
-		if length <= 0 || begin < 0 || blockBytes <= 0 {
-			return nil, fmt.Errorf("cannot parse thin pool metadata: element %q has start block %d, "+
-				"length %d and block size %d", el.Name.Local, begin, length, blockBytes)
-		}
-		out = appendExtent(out, hostio.Extent{Offset: begin * blockBytes, Length: length * blockBytes})
 	}
-	if !sawVolume {
-		return nil, errors.New("cannot parse thin pool metadata: the volume is missing")
+}
+
+func (p *differenceParser) parseElement(el xml.StartElement) error {
+	n := numericAttrs(el)
+	begin, length := n["begin"], n["length"]
+	switch el.Name.Local {
+	case "superblock":
+		p.blockBytes = n["data_block_size"] * sectorBytes
+		return nil
+	case "diff", "device":
+		p.sawVolume = true
+		return nil
+	case "same":
+		return nil
+	case "different", "left_only", "right_only": // a range that differs
+	case "range_mapping":
+		begin = n["origin_begin"]
+	case "single_mapping":
+		begin, length = n["origin_block"], 1
+	default:
+		return fmt.Errorf("unknown element %q", el.Name.Local)
 	}
-	return out, nil
+	if length <= 0 || begin < 0 || p.blockBytes <= 0 {
+		return fmt.Errorf("element %q has start block %d, length %d and block size %d",
+			el.Name.Local, begin, length, p.blockBytes)
+	}
+	p.extents = appendExtent(p.extents, hostio.Extent{Offset: begin * p.blockBytes, Length: length * p.blockBytes})
+	return nil
+}
+
+func (p *differenceParser) result() ([]hostio.Extent, error) {
+	switch {
+	case p.err != nil:
+		return nil, fmt.Errorf("cannot parse thin pool metadata: %w", p.err)
+	case !p.sawVolume || !p.isComplete:
+		return nil, errors.New("cannot parse thin pool metadata: the volume is missing or incomplete")
+	}
+	return p.extents, nil
 }
 
 // numericAttrs returns the numeric attributes of an element.
 func numericAttrs(el xml.StartElement) map[string]int64 {
 	out := map[string]int64{}
 	for _, a := range el.Attr {
-		var n int64
-		if _, err := fmt.Sscan(a.Value, &n); err == nil {
+		if n, err := strconv.ParseInt(a.Value, 10, 64); err == nil {
 			out[a.Name.Local] = n
 		}
 	}

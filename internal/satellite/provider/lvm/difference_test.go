@@ -1,7 +1,10 @@
 package lvm
 
 import (
+	"context"
+	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +15,14 @@ import (
 
 // TestDifferences parses recorded tool output: the blocks that two volumes do not share, and the blocks of a
 // single volume.
+func parseDifferences(text []byte) ([]hostio.Extent, error) {
+	var p differenceParser
+	for line := range strings.Lines(string(text)) {
+		p.parseLine(line)
+	}
+	return p.result()
+}
+
 func TestDifferences(t *testing.T) {
 	const block = 64 << 10
 	for file, want := range map[string][]hostio.Extent{
@@ -38,6 +49,48 @@ func TestDifferences(t *testing.T) {
 			if got, err := parseDifferences([]byte(bad)); err == nil {
 				t.Errorf("damaged %s was parsed as %v:\n%s", file, got, bad)
 			}
+		}
+	}
+}
+
+// thinPoolHost is a pool with room for one metadata snapshot.
+type thinPoolHost struct {
+	hostio.Host
+	isReserved, hasRecord bool
+}
+
+func (h *thinPoolHost) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
+	wanted := slices.Contains(c.Argv, "reserve_metadata_snap")
+	if h.isReserved == wanted {
+		return hostio.Result{ExitCode: 1}, nil
+	}
+	h.isReserved = wanted
+	return hostio.Result{}, nil
+}
+
+func (h *thinPoolHost) ReadFile(context.Context, string) ([]byte, error) {
+	if !h.hasRecord {
+		return nil, fs.ErrNotExist
+	}
+	return nil, nil
+}
+
+func (h *thinPoolHost) WriteFile(context.Context, hostio.File) error { h.hasRecord = true; return nil }
+func (h *thinPoolHost) Remove(context.Context, string) error         { h.hasRecord = false; return nil }
+
+func TestOnlyOwnMetadataSnapshotIsReleased(t *testing.T) {
+	h, pool := &thinPoolHost{}, backing{vg: "vg", thinPool: "thin"}
+	if _, err := reserveMetadataSnapshot(t.Context(), h, pool); err != nil {
+		t.Fatal(err)
+	}
+	release, err := reserveMetadataSnapshot(t.Context(), h, pool) // after a crash
+	if err != nil || release() != nil || h.isReserved || h.hasRecord {
+		t.Fatalf("got %+v and the error %v", h, err)
+	}
+	h.isReserved = true // by an administrator
+	for range 2 {
+		if _, err := reserveMetadataSnapshot(t.Context(), h, pool); err == nil || !h.isReserved {
+			t.Errorf("got %+v and the error %v", h, err)
 		}
 	}
 }
