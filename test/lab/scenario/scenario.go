@@ -134,6 +134,8 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "replicated/day0-sync-faults", Nodes: 3, Modules: drbd, Binaries: true, Run: day0SyncFaults},
 		{Name: "replicated/day0-stale-slot", Modules: drbd, Binaries: true, Run: day0StaleSlot},
 		{Name: "replicated/day0-unused-power-cut", Nodes: 2, Modules: drbd, Binaries: true, Run: day0UnusedPowerCut},
+		{Name: "replicated/day0-zfs", Nodes: 2, Modules: append([]string{"spl", "zfs"}, drbd...), Binaries: true,
+			Run: day0OnZFS},
 		{Name: "replicated/grown-while-down", Nodes: 2, Modules: drbd, Binaries: true, Run: grownWhileDown},
 		{Name: "replicated/thin-replica-added", Nodes: 2, Modules: drbd, Binaries: true, Run: thinReplicaAdded},
 		{Name: "bench/stall-after-power-loss", Modules: drbd, Binaries: true, Run: stallAfterPowerLoss},

@@ -56,6 +56,7 @@ umount /mnt`)
 			t.Errorf("%s: the file differs after the resize: %s", p.volume(), got)
 		}
 	}
+	c.checkStoppedZvol(ctx, t, setups[1])
 	c.refuseForeignZvols(ctx, t, setups)
 	c.checkCapacityLimits(ctx, t, setups)
 	c.checkZpoolFaults(ctx, t, setups)
@@ -71,6 +72,49 @@ umount /mnt`)
 	if after := c.foreignZvols(ctx, t, setups); after != foreign {
 		t.Errorf("foreign volumes changed:\nbefore\n%s\nafter\n%s", foreign, after)
 	}
+}
+
+// checkStoppedZvol checks that a volume, which a deletion makes read-only, can be written again after a cancellation
+// and after a restore from the trash.
+func (c cluster) checkStoppedZvol(ctx context.Context, t *testing.T, p zfsSetup) {
+	t.Helper()
+	name, device := "on-"+p.storage, "/dev/zvol/"+p.volume()
+	checkWritable := func() {
+		c.awaitScript(ctx, t, p.node, "a writable volume", "test $(zfs get -H -o value readonly "+p.volume()+") = off")
+		mustShell(ctx, t, p.node, awaitLink(p.volume())+"\nmount -w "+device+` /mnt
+date >/mnt/written; sha256sum </mnt/file | cmp - /root/want; umount /mnt`)
+	}
+	mustShell(ctx, t, p.node, wrapTool("zfs",
+		`[ "$2" != readonly=on ] || { touch /run/stopping; until [ -e /run/go ]; do sleep 0.2; done; }`))
+	mustShell(ctx, t, c.lab.Node(1), vm.BinaryClient+" resource-definition delete "+name+" >/run/delete.log 2>&1 &")
+	c.awaitScript(ctx, t, p.node, "the start of the deletion", "test -e /run/stopping")
+	mustShell(ctx, t, p.node, "sleep 600 <"+device+" >/dev/null 2>&1 & echo $! >/run/reader; touch /run/go")
+	c.awaitScript(ctx, t, c.lab.Node(1), "the failure of the deletion", "grep -q 'has been opened' /run/delete.log")
+	mustShell(ctx, t, p.node, "kill $(cat /run/reader)")
+	checkWritable()
+	c.awaitUnused(ctx, t, name)
+	c.runCLI(ctx, t, "resource-definition", "delete", name)
+	c.runCLI(ctx, t, "volume", "undelete", name)
+	checkWritable()
+}
+
+// day0OnZFS adds a replica to a large sparse ZFS volume. A full sync would exceed the time limit.
+func day0OnZFS(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, v := cluster{lab: l}, sparseVolume{"vol", 256 << 10}
+	c.startDaemons(ctx, t)
+	for _, n := range l.Nodes() {
+		c.runCLI(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+		c.runCLI(ctx, t, "physical-storage", "create-device-pool", "zfsthin", n.Name(),
+			mustShell(ctx, t, n, "readlink -f "+n.Disk(1)), "--pool-name", "tank", "--storage-pool", pool)
+	}
+	c.runCLI(ctx, t, "controller", "set-property", "MaxOversubscriptionRatio", "1000")
+	c.createSparse(ctx, t, v, "n1")
+	c.addDisk(ctx, t, v, l.Node(2))
+	const disk = "/dev/zvol/tank/vol_00000"
+	if got, want := v.checksum(ctx, t, l.Node(2), disk), v.checksum(ctx, t, l.Node(1), disk); got != want {
+		t.Errorf("the new disk has the checksum %s, want %s", got, want)
+	}
+	c.removeSparse(ctx, t, v) // Compare would read all of it
 }
 
 // createZpools creates the pools through Holdfast and checks that a disk in use is rejected.
