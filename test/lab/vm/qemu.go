@@ -27,7 +27,9 @@ func hardware(a accel, memoryMiB int) []string {
 	return []string{
 		"-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
 		"-machine", "q35", "-accel", a.Accel, "-cpu", a.CPU,
-		"-smp", "1", "-m", strconv.Itoa(memoryMiB),
+		// With a single possible CPU, QEMU before 8.1 emulates no memory barriers. A virtio disk can then lose a
+		// notification, and hangs for good.
+		"-smp", "1,maxcpus=2", "-m", strconv.Itoa(memoryMiB),
 		"-object", "rng-random,id=rng0,filename=/dev/urandom", "-device", "virtio-rng-pci,rng=rng0",
 	}
 }
