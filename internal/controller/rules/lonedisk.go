@@ -157,7 +157,10 @@ func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
 	}
 	for _, l := range st.DRBD.Links {
 		peer, exists := w.Resources.Get(lone.Definition, l.Peer)
-		isBehind := func(v model.Volume) bool { return replica.PeerVolume(l, v.Number).Disk != drbd.DiskUpToDate }
+		isBehind := func(v model.Volume) bool {
+			own, _ := st.Volume(v.Number)
+			return !own.Deleted && replica.PeerVolume(l, v.Number).Disk != drbd.DiskUpToDate
+		}
 		if exists && replica.HasActiveDisk(peer) && !slices.ContainsFunc(lone.Volumes, isBehind) {
 			return true
 		}

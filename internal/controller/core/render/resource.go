@@ -119,7 +119,13 @@ func ResourceWithVolumes(w *model.World, r *model.Resource) v1.ResourceWithVolum
 	if !ok {
 		return out
 	}
+	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
 	for _, v := range r.Volumes {
+		// A deleted volume stays in the model until all nodes have confirmed. It has no state to show in the meantime.
+		vd, _ := d.Volume(v.Number)
+		if vs, _ := st.Volume(v.Number); vs.Deleted && vd.Deleting != nil {
+			continue
+		}
 		out.Volumes = append(out.Volumes, Volume(w, d, r, v))
 	}
 	return out

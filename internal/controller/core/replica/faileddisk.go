@@ -23,5 +23,5 @@ func HasFailedDisk(w *model.World, r *model.Resource) bool {
 	}
 	code := st.Problem.RetCode.Number()
 	isMissing := code == v1.FailNotFoundVolume.Number() || code == v1.FailStoragePoolConfigurationError.Number()
-	return isMissing && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return !IsAttached(v) })
+	return isMissing && slices.ContainsFunc(st.Volumes, IsMissingDisk)
 }

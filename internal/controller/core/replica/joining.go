@@ -26,7 +26,9 @@ func mayBeUnawareOfNewReplica(w *model.World, rs []*model.Resource, r *model.Res
 	leaving := membership.IsLeaving(r) || r.Inactive
 	switch {
 	case !w.Online(r.Node) && leaving:
-		return !membership.IsExcluded(r)
+		// A replica without DRBD settings is left over from before a rollback. No current replica has ever had it as a
+		// peer, so its writes reach none of them.
+		return r.DRBD != nil && !membership.IsExcluded(r)
 	case !w.Online(r.Node):
 		return isConnectedToAnyPeer(w, r) || !isIsolatedByAll(w, rs, r)
 	case leaving || membership.IsJoining(r):
@@ -168,7 +170,7 @@ func HasQuorum(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	running := ok && st.DRBD != nil && w.Online(r.Node)
 	return running && HasAppliedInstruction(w, r) && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
-		return isVolumeWithoutQuorum(v) || !IsAttached(v)
+		return isVolumeWithoutQuorum(v) || IsMissingDisk(v)
 	})
 }
 
@@ -177,6 +179,10 @@ func IsAttached(v model.VolumeStatus) bool {
 	return slices.Contains([]string{drbd.DiskInconsistent, drbd.DiskOutdated, drbd.DiskConsistent, drbd.DiskUpToDate},
 		v.DiskState)
 }
+
+// IsMissingDisk reports whether a volume has no attached disk although it needs one. A deleted volume needs none, but
+// stays listed for as long as any node is offline.
+func IsMissingDisk(v model.VolumeStatus) bool { return !v.Deleted && !IsAttached(v) }
 
 // onlineNodesWithDiskHidden returns the online nodes from which the new empty disk of r is still hidden.
 func onlineNodesWithDiskHidden(w *model.World, r *model.Resource) []string {
@@ -207,4 +213,18 @@ func BlockingNodes(w *model.World, r *model.Resource) (unaware, withoutQuorum []
 		withoutQuorum = slices.Compact(withoutQuorum)
 	}
 	return UnawareNodes(w, r.Definition, r.Node), withoutQuorum
+}
+
+// AwaitedOfflineNode returns an offline node without which the new disk of r cannot be created or join, or "".
+func AwaitedOfflineNode(w *model.World, r *model.Resource) string {
+	if r.DRBD == nil || (r.Toggle != model.ToggleAddRequested && !membership.IsJoining(r)) {
+		return ""
+	}
+	unaware, withoutQuorum := BlockingNodes(w, r)
+	for _, node := range slices.Concat([]string{OfflineSoleDisk(w, r)}, unaware, withoutQuorum) {
+		if node != "" && !w.Online(node) && !IsNodeUndecided(w, node) {
+			return node
+		}
+	}
+	return ""
 }

@@ -85,7 +85,7 @@ func AbandonStorage(tx *model.Tx, pool *model.Pool) error {
 // isAttached reports whether DRBD still uses all disks of a replica.
 func isAttached(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return !replica.IsAttached(v) })
+	return ok && !slices.ContainsFunc(st.Volumes, replica.IsMissingDisk)
 }
 
 // yieldToRepair drops the plan of a resource if it is less urgent than a repair and has not begun, or is

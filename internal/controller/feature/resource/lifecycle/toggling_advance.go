@@ -72,7 +72,7 @@ func isAttached(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	for _, v := range r.Volumes {
-		if vs, ok := st.Volume(v.Number); !ok || !replica.IsAttached(vs) {
+		if vs, ok := st.Volume(v.Number); !ok || replica.IsMissingDisk(vs) {
 			return false
 		}
 	}
@@ -86,7 +86,7 @@ func isDropped(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	for _, v := range r.Volumes {
-		if vs, ok := st.Volume(v.Number); !ok || !vs.StorageDestroyed {
+		if vs, ok := st.Volume(v.Number); !ok || (!vs.StorageDestroyed && !vs.Deleted) {
 			return false
 		}
 	}

@@ -6,7 +6,8 @@
 //     them.
 //  4. The safety snapshot is deleted once the new replicas have their data.
 //
-// Replicas on offline nodes are recreated when the nodes return. They do not block the rest of the rollback.
+// Replicas on offline nodes are recreated when the nodes return, unless they have been replaced by then. They do not
+// block the rest of the rollback.
 //
 // Invariants: an accepted rollback takes effect, waits with a stored reason, or is recorded as failed. The
 // safety snapshot is deleted only when a replica that was created from a snapshot is complete.
@@ -208,7 +209,7 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	case !ok || d.Rollback == nil:
 		return nil, nil
 	case d.Deleting == nil:
-		return addRemainingReplicas(tx, d)
+		return addRemainingReplicas(tx, forgetReplacedDisks(tx, d))
 	case !OldReplicasRemoved(tx.World, definition):
 		return nil, nil
 	}
@@ -386,15 +387,27 @@ func advance(tx *model.Tx, d *model.Definition) {
 // forgetLostNodes stops a rollback from waiting for the replicas of deleted nodes. A new node with the same name
 // has neither their data nor their snapshots.
 func forgetLostNodes(tx *model.Tx, d *model.Definition) *model.Definition {
-	isLost := func(r model.Resource) bool { _, exists := tx.Nodes.Get(r.Node); return !exists }
-	if d.Rollback == nil || !slices.ContainsFunc(d.Rollback.MissingReplicas, isLost) {
+	return forgetMissing(tx, d, func(r model.Resource) bool { _, exists := tx.Nodes.Get(r.Node); return !exists })
+}
+
+func forgetMissing(tx *model.Tx, d *model.Definition, matches func(model.Resource) bool) *model.Definition {
+	if d.Rollback == nil || !slices.ContainsFunc(d.Rollback.MissingReplicas, matches) {
 		return d
 	}
 	next, rollback := *d, *d.Rollback
-	rollback.MissingReplicas = slices.DeleteFunc(slices.Clone(rollback.MissingReplicas), isLost)
+	rollback.MissingReplicas = slices.DeleteFunc(slices.Clone(rollback.MissingReplicas), matches)
 	next.Rollback = &rollback
 	tx.PutDefinition(&next)
 	return &next
+}
+
+// forgetReplacedDisks stops a rollback from recreating the disks of offline nodes once the resource has enough others.
+func forgetReplacedDisks(tx *model.Tx, d *model.Definition) *model.Definition {
+	want := replica.DesiredCount(tx.World, d)
+	if want == 0 || replica.EventualDiskfulCount(tx.World, d.Name) < want {
+		return d
+	}
+	return forgetMissing(tx, d, func(r model.Resource) bool { return r.DRBD != nil && r.Diskless == model.Diskful })
 }
 
 // isRestored reports whether no replica remains to be created from the snapshot and at least one replica is
