@@ -84,6 +84,10 @@ func (f *Collector) addNoReplica(d *model.Definition) {
 			return
 		}
 	}
+	if r := replica.DeletedOfflineDisk(f.World, d); r != nil {
+		f.addPendingDeletion(r)
+		return
+	}
 	f.Add("empty", d.Name, func() v1.Alert {
 		command := replica.PlaceCommand(f.World, d)
 		for range f.World.UserSnapshots(d.Name) {
@@ -107,7 +111,7 @@ func (f *Collector) addInactive(r *model.Resource) {
 			Kind:       v1.AlertRedundancy,
 			Severity:   v1.AlertWarning,
 			Message:    "No node has an active diskful replica.",
-			Cause:      "the replicas were deactivated, or their nodes evicted; they keep their data",
+			Cause:      "the replicas were deactivated; they keep their data",
 			Correction: "Activate the replicas to use the resource.",
 			Command:    "holdfast " + replica.ActivateCommand(f.World, r),
 		}
@@ -145,6 +149,11 @@ func (f *Collector) addUnavailable(d *model.Definition, h Health) {
 			"the last disk was deleted or lost"
 		alert.Correction = "Restore a backup or a snapshot, or delete the resource definition."
 		alert.Command, alert.Since = "holdfast snapshot list -r "+d.Name, d.DataLost.UnixMilli()
+	case h.evictedDisk != nil:
+		node := h.evictedDisk.Node
+		alert.Cause = "the data is on node " + node + ", which was evicted"
+		alert.Correction = "Bring " + node + " back online, and restore it. The data is intact unless the disk is lost."
+		alert.Command = "holdfast node restore " + node
 	case len(offline) > 0:
 		alert.Cause = "replicas are on offline nodes: " + describe.List(offline)
 		alert.Correction = "Bring " + describe.List(offline) +
@@ -212,6 +221,7 @@ func (f *Collector) addDegraded(d *model.Definition, h Health) {
 			}
 		})
 	}
+	f.checkBlockedDisks(d, h)
 	if len(h.Disconnected) > 0 {
 		f.addDisconnected(d, h)
 	}

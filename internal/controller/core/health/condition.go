@@ -70,6 +70,8 @@ func (s ReplicaState) Text() string {
 		return "not replicated"
 	case ReplicaCreating:
 		return "creating"
+	case ReplicaBlocked:
+		return "waiting for another node"
 	case ReplicaSyncing:
 		return "syncing"
 	case ReplicaPending:

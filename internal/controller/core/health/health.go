@@ -24,6 +24,8 @@ const (
 	ReplicaUnreplicated ReplicaState = "unreplicated"
 	// ReplicaCreating means that the replica is being created.
 	ReplicaCreating ReplicaState = "making"
+	// ReplicaBlocked means that the replica cannot be created or join until another node is back online.
+	ReplicaBlocked ReplicaState = "blocked"
 	// ReplicaSyncing means that the replica is being resynced.
 	ReplicaSyncing ReplicaState = "syncing"
 	// ReplicaPending means that the node has not connected since the controller started, or is still
@@ -72,7 +74,9 @@ type Health struct {
 	// if those blocks are confirmed to differ.
 	hasOutOfSync, hasDifferences bool
 	members                      []member
-	State                        State
+	// evictedDisk is the result of replica.EvictedLastDisk.
+	evictedDisk *model.Resource
+	State       State
 	// Desired is the number of diskful replicas that there should be, and Usable the number that are usable
 	// now.
 	Desired, Usable int
@@ -140,7 +144,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 			inProgress++
 		case ReplicaPending:
 			pending++
-		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated: // not a working replica
+		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated, ReplicaBlocked: // not a working replica
 		}
 	}
 	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
@@ -160,6 +164,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		h.State = StateCreating
 	}
 	h.adjustForUnreplicated()
+	h.adjustForEviction(w, d)
 	if d.DataLost != nil && d.Rollback == nil && !d.Truncated {
 		h.State = StateUnavailable
 	}
@@ -212,6 +217,8 @@ func replicaState(w *model.World, d *model.Definition, m member, replicated bool
 			return ReplicaPending
 		}
 		return ReplicaOffline
+	case replica.AwaitedOfflineNode(w, r) != "":
+		return ReplicaBlocked
 	case st == nil || replica.IsAddingDisk(r):
 		return ReplicaCreating
 	case st.Progress == model.ProgressFailed:

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -41,4 +43,20 @@ func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
 		minutes = defaultEvictMinutes
 	}
 	return st.Since.Add(time.Duration(minutes) * time.Minute), true
+}
+
+// EvictedLastDisk returns a disk that an eviction has deactivated, if the resource has no active disk left, or nil.
+// Nothing can replace such a disk, so the eviction does not give its data up.
+func EvictedLastDisk(w *model.World, definition string) *model.Resource {
+	rs := Replicas(w, definition)
+	if slices.ContainsFunc(rs, HasActiveDisk) {
+		return nil
+	}
+	for _, r := range slices.Concat(membership.LoneDisks(w, definition), rs) {
+		wasInService := r.Deleting == nil && len(r.Volumes) > 0 && r.Props[KeyWasInactive] == ""
+		if n, ok := w.Nodes.Get(r.Node); ok && n.Evicted && wasInService && membership.KeepsReplicatedDisk(r) {
+			return r
+		}
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
@@ -76,6 +77,34 @@ func PlaceCommand(w *model.World, d *model.Definition) string {
 		count = max(DesiredCount(w, d), 1)
 	}
 	return "resource create " + d.Name + " --auto-place " + strconv.Itoa(count)
+}
+
+// DeletedOfflineDisk returns a deleted disk that still exists because its node is offline, or nil. If it was the last
+// disk, PlaceCommand is refused until it is gone.
+func DeletedOfflineDisk(w *model.World, d *model.Definition) *model.Resource {
+	for _, r := range Replicas(w, d.Name) {
+		isDeletedDisk := r.Deleting != nil && r.DRBD != nil && r.Diskless == model.Diskful
+		if isDeletedDisk && !w.Online(r.Node) && d.Deleting == nil {
+			return r
+		}
+	}
+	return nil
+}
+
+// UndeleteCommands returns the commands that cancel the deletion of a replica.
+func UndeleteCommands(w *model.World, r *model.Resource) (commands []string) {
+	if n, ok := w.Nodes.Get(r.Node); ok && n.Evicted {
+		// The node would be evicted again at once, because it is still offline.
+		commands = []string{"node set-property " + r.Node + " " + keyEvictAllow + " false", "node restore " + r.Node}
+	}
+	return append(commands, "resource create "+r.Node+" "+r.Definition)
+}
+
+// AdviceForDeletedDisk says how to keep or give up a DeletedOfflineDisk.
+func AdviceForDeletedDisk(w *model.World, r *model.Resource) string {
+	return "To keep the data, run '" + strings.Join(UndeleteCommands(w, r), "', then '") +
+		"' before the node returns. New, empty replicas can be created once it has, or after 'node lost " +
+		r.Node + "'."
 }
 
 // warnUnreplicated adds a warning if a new disk is not a replica of the resource's other disks.

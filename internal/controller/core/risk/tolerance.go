@@ -47,9 +47,12 @@ func (a *Assessor) requiredKeys(d *model.Definition) []string {
 	return keys
 }
 
-// Of returns the tolerance of a resource. ok is false if it has no active disk.
+// Of returns the tolerance of a resource. ok is false if it has no active disk, unless an eviction is the reason.
 func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
 	l := Of(a.w, d)
+	if l.disks == 0 && replica.EvictedLastDisk(a.w, d.Name) != nil {
+		return Tolerance{Level: v1.ToleratesNothing, IsStopped: true}, true
+	}
 	t := a.ofLayout(d, l)
 	needsMajority := 2*drbd.RequiredVotes(l.quorum, l.disks.len()) > l.disks.len()
 	t.MaySplit = l.isReplicated && l.disks.len() > 1 && (!needsMajority || len(replica.NodesMissingQuorum(a.w, d)) > 0)

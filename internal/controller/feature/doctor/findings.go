@@ -33,9 +33,12 @@ func hasNoDiskfulReplica(w *model.World, d *model.Definition) bool {
 func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	out := outOfSyncFindings(w, d)
 	if d.Deleting == nil && hasNoDiskfulReplica(w, d) {
+		advice := "'" + replica.PlaceCommand(w, d) + "' creates new, empty replicas."
+		if r := replica.DeletedOfflineDisk(w, d); r != nil {
+			advice = replica.AdviceForDeletedDisk(w, r)
+		}
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoReplica, Nodes: []string{},
-			Message: "No node has a diskful replica: the last one was removed, or none was created yet. '" +
-				replica.PlaceCommand(w, d) + "' creates new, empty replicas."})
+			Message: "No node has a diskful replica: the last one was removed, or none was created yet. " + advice})
 	}
 	if problem := rollback.BlockedReason(w, d); problem != "" {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{},

@@ -53,7 +53,7 @@ func volumeLabel(d *model.Definition, h health.Health) Label {
 // replicaLabel returns the label for the state of a diskful replica.
 func replicaLabel(w *model.World, volume string, h health.Health, c health.ReplicaState) Label {
 	switch c = h.Shown(w, volume, c); c {
-	case health.ReplicaUnreplicated, health.ReplicaStale, health.ReplicaDisputed:
+	case health.ReplicaUnreplicated, health.ReplicaStale, health.ReplicaDisputed, health.ReplicaBlocked:
 		return Label{ToneAttention, "attention", c.Text()}
 	case health.ReplicaCreating, health.ReplicaSyncing:
 		return Label{ToneInProgress, "working", c.Text()}
