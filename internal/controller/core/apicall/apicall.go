@@ -13,6 +13,9 @@ func NotFound(code v1.Code, object string, refs ...string) *apierror.Error {
 	f := apierror.New(code, "%s not found.", describe.Capitalize(object)).
 		Because("the specified %s does not exist", object).
 		Fix("Check the spelling, or create it first.")
+	if code == v1.FailNotFoundNode {
+		f = f.Fix("Check the spelling; 'node list' shows the nodes.")
+	}
 	for i := 0; i+1 < len(refs); i += 2 {
 		f = f.Ref(refs[i], refs[i+1])
 	}

@@ -22,5 +22,21 @@ func ModifyProps(
 	for _, c := range changes {
 		out = append(out, c.RC())
 	}
+	out = append(out, resyncRateWarnings(override, next)...)
 	return recordQuorumSetBy(class, current, override, next, deleteKeys), out, nil
+}
+
+// resyncRateWarnings warns if a change leaves an object with a minimum resync rate above its maximum.
+func resyncRateWarnings(set, props map[string]string) []v1.ApiCallRc {
+	const keyMin, keyMax = "DrbdOptions/PeerDevice/c-min-rate", "DrbdOptions/PeerDevice/c-max-rate"
+	lowest, highest := prop.Bytes(props[keyMin]), prop.Bytes(props[keyMax])
+	isChanged := set[keyMin] != "" || set[keyMax] != ""
+	// A maximum of 0 is no limit.
+	if !isChanged || highest == 0 || lowest <= highest {
+		return nil
+	}
+	return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig,
+		Message:    "c-min-rate (" + props[keyMin] + ") is higher than c-max-rate (" + props[keyMax] + ").",
+		Cause:      "a resync runs no faster than c-max-rate, and yields to applications only above c-min-rate",
+		Correction: "Lower c-min-rate, or raise c-max-rate."}}
 }

@@ -30,6 +30,7 @@ func TestRevokeAndRotate(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Must("PUT", "/v1/nodes/n1/revoke", nil)
+		c.ExpectRejected("PUT", "/v1/nodes/n1/reconnect", nil, "revoked")
 		c.Node("n2").Disconnect()
 		before := c.World().ClusterCA().Cluster
 		c.Must("POST", "/v1/controller/rotate-ca", nil)

@@ -200,7 +200,7 @@ func checkSource(w *model.World, r *model.Resource, opts sourceOptions) *apierro
 	}
 	if !w.Online(r.Node) {
 		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node),
-			"Bring its satellite online, or specify other nodes.")
+			"Bring its satellite online.")
 	}
 	if reason := snapshotting.UnsupportedReason(w, r, opts.isTemporary); reason != "" {
 		return reject(v1.FailSnapshotsNotSupported, reason,
@@ -212,11 +212,11 @@ func checkSource(w *model.World, r *model.Resource, opts sourceOptions) *apierro
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && r.Inactive {
 		return reject(v1.FailSnapshotNotUpToDate, "it is inactive, so DRBD cannot confirm that its data is up to date",
-			"Run '"+replica.ActivateCommand(w, r)+"' first, or specify other nodes.")
+			"Run '"+replica.ActivateCommand(w, r)+"' first.")
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
 		return reject(v1.FailSnapshotNotUpToDate, "its data is not up to date",
-			"Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
+			"Wait until 'resource list' shows it as UpToDate.")
 	}
 	if !opts.acceptsStale && replica.MayHaveMissedWrites(w, r) {
 		return reject(v1.FailSnapshotNotUpToDate, causeNoQuorum, "Reconnect its peers. To save this disk as it is, "+

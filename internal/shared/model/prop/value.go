@@ -173,6 +173,16 @@ func (c *Constraint) acceptScaled(value string) (normalized, problem string) {
 	return strconv.FormatUint(n, 10) + value[len(digits):], ""
 }
 
+// Bytes converts the valid value of a DRBD option that is in KiB unless it has a unit. It returns 0 for other text.
+func Bytes(value string) uint64 {
+	digits := strings.TrimRight(value, "sSkKmMgG")
+	n, _ := strconv.ParseUint(digits, 10, 63)
+	if digits == value {
+		return n * scaleBytes('k')
+	}
+	return n * scaleBytes(value[len(digits)]|0x20)
+}
+
 func scaleBytes(unit byte) uint64 {
 	switch unit {
 	case 's':

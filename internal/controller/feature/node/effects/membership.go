@@ -6,9 +6,11 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/node"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -100,6 +102,10 @@ func (s *Service) reconnect(_ context.Context, r *route.Request, _ *route.NoBody
 	n, err := apicall.FindNode(s.World(), r.Param("node"))
 	if err != nil {
 		return v1.Plan{}, err
+	}
+	if s.World().IsNodeRevoked(n.Name) {
+		return v1.Plan{}, apierror.New(v1.FailInvalidRequest, "Node '%s' cannot be reconnected.", n.Name).
+			Because("its key is revoked").Fix("%s", describe.RevokedCorrection(n.Name)).Ref("Node", n.Name)
 	}
 	if n.Evicted {
 		return route.Reply(v1.ApiCallRc{

@@ -349,23 +349,23 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 	}
 	switch {
 	case n.Deleting != nil:
-		return reject(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another node or another snapshot.")
+		return reject(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another snapshot.")
 	case n.Created == nil || s.Group != "":
 		return reject(v1.FailNotFoundSnapshot, "it has not been taken there yet",
 			"Wait until 'snapshot list' shows it as Successful.")
 	case w.SnapshotLost(s, n):
 		return reject(v1.FailNotFoundSnapshot, "its storage is missing there",
-			"Restore the storage, or choose another node or another snapshot.")
+			"Restore the storage, or choose another snapshot.")
 	case len(n.Stack) == 0:
 		return reject(v1.FailInvalidLayerStack,
 			"it was taken by an earlier version, which did not record the layers of its volumes",
 			"Take a new snapshot.")
 	case replica.IsNodeVacating(w, n.Node):
 		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted",
-			"Choose another node, or return this node to service with 'node restore'.")
+			"Return the node to service with 'node restore'.")
 	case !w.Online(n.Node):
 		return reject(v1.FailNotConnected, "the node is not online: "+describe.OfflineReason(w, n.Node),
-			"Bring its satellite back online, or choose another node.")
+			"Bring its satellite back online.")
 	}
 	return nil
 }
