@@ -84,6 +84,7 @@ func (c cluster) checkStoppedZvol(ctx context.Context, t *testing.T, p zfsSetup)
 		mustShell(ctx, t, p.node, awaitLink(p.volume())+"\nmount -w "+device+` /mnt
 date >/mnt/written; sha256sum </mnt/file | cmp - /root/want; umount /mnt`)
 	}
+	c.runCLI(ctx, t, "volume-definition", "create", name, "8M") // a single device needs no stop
 	mustShell(ctx, t, p.node, wrapTool("zfs",
 		`[ "$2" != readonly=on ] || { touch /run/stopping; until [ -e /run/go ]; do sleep 0.2; done; }`))
 	mustShell(ctx, t, c.lab.Node(1), vm.BinaryClient+" resource-definition delete "+name+" >/run/delete.log 2>&1 &")
