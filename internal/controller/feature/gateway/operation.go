@@ -127,8 +127,16 @@ func StateError(w *model.World, t *model.Target, cause string) *apierror.Error {
 	for _, n := range slices.Sorted(maps.Keys(problems)) {
 		cause += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")
 	}
+	fix := "Fix the problem; the nodes keep retrying."
+	for r := range w.Resources.Under(t.Definition) {
+		if t.Deleting != nil && !w.Online(r.Node) {
+			cause += "; node '" + r.Node + "' is offline, and has yet to delete its replica"
+			fix = "Start the satellite; the deletion then continues automatically. " +
+				"If the host is permanently lost, run 'node lost " + r.Node + "'."
+		}
+	}
 	return apierror.New(v1.FailUnknownError, "The %s %s.", DisplayName(t.Kind, t.ID), state).Because("%s", cause).
-		Fix("Fix the problem; the nodes keep retrying.")
+		Fix("%s", fix)
 }
 
 // Discard deletes a new target that has failed to start, together with its resource. It fails the operation
