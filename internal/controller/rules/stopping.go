@@ -172,13 +172,18 @@ func advanceVolumeStop(tx *model.Tx, definition string) {
 		if !vd.Stopping || vd.Deleting == nil {
 			continue
 		}
-		stop := replica.CheckVolumeStop(tx.World, volumeHolders(tx, d.Name))
+		holders := volumeHolders(tx, d.Name)
+		stop := replica.CheckVolumeStop(tx.World, holders)
+		failure := replica.FailedVolumeStop(tx.World, holders, vd.Number)
 		isWithoutVolume := func(r *model.Resource) bool { _, has := r.Volume(vd.Number); return !has }
 		switch {
 		case slices.ContainsFunc(replicas(tx, d.Name), isWithoutVolume): // cannot be canceled anymore
 		case stop.OpenOn != "":
 			vd.Deleting = nil
 			_ = destruction.RecordOpened(tx, d.Name, stop.OpenOn)
+		case failure != nil:
+			vd.Deleting = nil
+			destruction.RecordBlocked(tx, d.Name, failure)
 		case !stop.IsComplete && (tx.Now.Sub(*vd.Deleting) < volumeStopTimeout || awaitsFirstReports(tx, d)):
 			continue
 		default:

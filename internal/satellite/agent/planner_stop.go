@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -27,13 +28,20 @@ func (w *planner) planStop(volumes []link.Volume) {
 }
 
 // planStorageStop takes those steps of a deletion that only remove the device, or makes it read-only. The next round
-// finds a user who has opened it just before. It leaves errors to the deletion.
+// finds a user who has opened it just before. A device that a scan may have missed is an error.
 func (w *planner) planStorageStop(v link.Volume) {
 	pd := poolDevice{volume: v.Number, pool: v.Pool, uuid: v.UUID, remove: true}
 	pool, prov, obs, err := w.poolOf(pd)
 	want := provider.Volume{UUID: v.UUID, Name: StorageName(w.spec.Name, "", v.Number), Props: v.Props}
 	have := findDevice(obs, pool.Name, want.Name)
-	if err != nil || have == nil || have.UUID != v.UUID {
+	if have == nil && !w.isDiskless(v.Pool) {
+		state, isScanned := obs.Pools[pool.Name]
+		if err == nil && !isScanned {
+			err = notScannedError(pool)
+		}
+		w.fail(cmp.Or(err, state.DeleteErr()))
+	}
+	if have == nil || have.UUID != v.UUID {
 		return
 	}
 	have = w.withHiddenUser(have)

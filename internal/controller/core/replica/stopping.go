@@ -5,6 +5,7 @@ package replica
 // destruction before CheckStop allows it.
 
 import (
+	"fmt"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -26,16 +27,37 @@ type Stop struct {
 // CheckStop returns the progress of replicas that are being stopped entirely.
 func CheckStop(w *model.World, replicas []*model.Resource) Stop {
 	return checkStop(w, replicas, func(r *model.Resource, st *model.ResourceStatus) bool {
-		// Without DRBD, whatever has failed leaves the other nodes' data as it is. Missing storage has no device, and
-		// may be the reason for the request.
-		mayFail := r.DRBD == nil || r.Created == nil || hasProblem(st, v1.FailNotFoundVolume)
+		// Missing storage has no device, and may be the reason for the request.
+		mayFail := r.Created == nil || hasProblem(st, v1.FailNotFoundVolume)
 		return mayFail && st.Progress == model.ProgressFailed
 	})
 }
 
 // CheckVolumeStop returns the progress of replicas that keep their other volumes, which may wait or have failed.
+// FailedVolumeStop says whether such a failure concerns the stop.
 func CheckVolumeStop(w *model.World, replicas []*model.Resource) Stop {
 	return checkStop(w, replicas, func(*model.Resource, *model.ResourceStatus) bool { return true })
+}
+
+// mayKeepDevice reports whether a node has failed, and may still provide a volume that no peer watches.
+func mayKeepDevice(r *model.Resource, st *model.ResourceStatus, number int) bool {
+	v, _ := r.Volume(number)
+	vs, _ := st.Volume(number)
+	isGone := !v.Created || hasProblem(st, v1.FailNotFoundVolume) || (len(vs.Layers) > 0 && vs.DevicePath == "")
+	return r.DRBD == nil && st.Progress == model.ProgressFailed && !isGone
+}
+
+// FailedVolumeStop returns why a volume must be kept although the nodes have responded to its stop, or nil.
+func FailedVolumeStop(w *model.World, replicas []*model.Resource, number int) *Blocker {
+	for _, r := range replicas {
+		if st, ok := CurrentStatus(w, r); ok && mayKeepDevice(r, st, number) {
+			return Blocked(
+				fmt.Sprintf("node '%s' has failed to remove the device, and applications there may still write", r.Node),
+				fmt.Sprintf("Fix the problem that 'resource list -r %[2]s' shows, and repeat the command. If the "+
+					"storage is permanently lost, run 'resource delete %[1]s %[2]s' first.", r.Node, r.Definition))
+		}
+	}
+	return nil
 }
 
 // checkStop asks isHarmless about a replica that has failed, or that waits for something.
