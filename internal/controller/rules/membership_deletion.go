@@ -44,7 +44,7 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 		return true
 	}
 	if r.Diskless != model.Diskful {
-		return false
+		return mayNeedFormerDisk(tx, r)
 	}
 	others, volumes := remainingDiskful(tx, r), volumesWithData(d, r)
 	if len(others) == 0 || len(volumes) == 0 {
@@ -79,6 +79,20 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 		return true
 	}
 	return membership.IsDeletionDeferred(r) && mayHaveValidData(st, volumes)
+}
+
+// mayNeedFormerDisk reports whether a replica that is becoming diskless has yet to pass on what its node has written
+// while it was offline.
+func mayNeedFormerDisk(tx *model.Tx, r *model.Resource) bool {
+	if !membership.MayRetainDisk(r) || len(remainingDiskful(tx, r)) == 0 {
+		return false
+	}
+	if !tx.Online(r.Node) {
+		return replica.MayWriteUnseen(tx.World, r)
+	}
+	st, _ := tx.ResourceStatus.Get(r.Definition, r.Node)
+	return membership.IsDeletionDeferred(r) &&
+		(!replica.HasScanned(tx.World, r) || (st.DRBD != nil && st.DRBD.DiskKept))
 }
 
 // hasDiverged reports whether the deletion of r waits for peers that DRBD refuses to give its data to.

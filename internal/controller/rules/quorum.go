@@ -43,6 +43,18 @@ func trackQuorumSetting(tx *model.Tx, d *model.Definition) {
 	}
 }
 
+// trackUnseenWrites maintains model.Resource.MayHaveUnseenWrites. It must see a replica whose node has just gone
+// offline before decideMembership excludes it.
+func trackUnseenWrites(tx *model.Tx, d *model.Definition) {
+	for _, r := range replicas(tx, d.Name) {
+		if has := replica.KeepsUnseenWrites(tx.Base(), tx.World, r); has != r.MayHaveUnseenWrites {
+			next := *r
+			next.MayHaveUnseenWrites = has
+			tx.PutResource(&next)
+		}
+	}
+}
+
 func hasAppliedConfig(tx *model.Tx, r *model.Resource) bool {
 	st, ok := replica.CurrentStatus(tx.World, r)
 	return ok && tx.Online(r.Node) && (st.Progress == model.ProgressReady || (st.DRBD != nil && st.DRBD.ConfigApplied))

@@ -225,6 +225,9 @@ type Resource struct {
 	// MayIgnoreQuorum is set from when the node may have been told to run the disk without quorum until it has
 	// confirmed another setting.
 	MayIgnoreQuorum bool `json:",omitempty"`
+	// MayHaveUnseenWrites is set if the disk could be written on its offline node when it, or a vote that it relied
+	// on, was taken out of service. It is cleared when the disk runs again under its satellite.
+	MayHaveUnseenWrites bool `json:",omitempty"`
 	// CurrentUntil is when the replica was last made inactive before it had fallen behind a disk that RanAlone.
 	CurrentUntil time.Time `json:",omitzero"`
 	Volumes      []Volume  `json:",omitempty"`

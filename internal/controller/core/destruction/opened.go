@@ -1,9 +1,11 @@
 package destruction
 
 import (
+	"maps"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -15,9 +17,7 @@ const kindDeletion = "deletion"
 
 // HasLastCopy reports whether data is lost with a replica, because no disk that remains replicates it.
 func HasLastCopy(w *model.World, r *model.Resource) bool {
-	return ownsDisk(r) && !slices.ContainsFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
-		return r.DRBD != nil && o.DRBD != nil && o.Diskless == model.Diskful && o.Deleting == nil
-	})
+	return ownsDisk(r) && (r.DRBD == nil || !slices.ContainsFunc(replica.Replicas(w, r.Definition), remainsDiskful))
 }
 
 // checkOfflineUsers rejects the loss of data that a node uses while its satellite is offline.
@@ -33,6 +33,35 @@ func checkOfflineUsers(w *model.World, a act) error {
 		}
 	}
 	return nil
+}
+
+// checkUnseenWrites rejects the deletion of a disk that may have writes of its own, and is not there to pass them on.
+// The deletion of a disk that the peers still replicate with is deferred instead.
+func checkUnseenWrites(tx *model.Tx) error {
+	for _, key := range slices.Sorted(maps.Keys(tx.Touched().Definitions)) {
+		d, exists := tx.Definitions.Get(key)
+		// The deletion of all disks is meant to discard the data.
+		if !exists || d.Deleting != nil || !slices.ContainsFunc(replica.Replicas(tx.World, d.Name), remainsDiskful) {
+			continue
+		}
+		for old := range tx.Base().Resources.Under(d.Name) {
+			r, ok := tx.Resources.Get(d.Name, old.Node)
+			isDeleted := ok && old.Deleting == nil && r.Deleting != nil
+			if !isDeleted || (!old.Inactive && !membership.IsExcluded(old)) {
+				continue
+			}
+			if b := replica.UnseenWrites(tx.Base(), old); b != nil {
+				return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' may have the latest data.",
+					d.Name, r.Node).Because("%s", b.Cause).Fix("%s", b.Correction).
+					Ref("RscDfn", d.Name).Ref("Node", r.Node)
+			}
+		}
+	}
+	return nil
+}
+
+func remainsDiskful(r *model.Resource) bool {
+	return r.DRBD != nil && r.Diskless == model.Diskful && r.Deleting == nil
 }
 
 // checkCancelable rejects the loss of data if the stop that precedes it could not be undone. The stop of a single

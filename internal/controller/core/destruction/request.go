@@ -29,7 +29,7 @@ func Approve(tx *model.Tx) error {
 		a.Reason = ""
 		tx.RecordDestruction(a.Destruction)
 	}
-	return nil
+	return checkUnseenWrites(tx)
 }
 
 // Question asks a node for the present state of its replica.

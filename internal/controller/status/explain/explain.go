@@ -153,7 +153,7 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 	if r.Deleting == nil {
 		return "", "", ""
 	}
-	if membership.IsDeletionDeferred(r) && r.Diskless != model.Diskful {
+	if membership.IsDeletionDeferred(r) && r.Diskless != model.Diskful && !membership.MayRetainDisk(r) {
 		return "the deletion is deferred because quorum depends on this replica's vote", "another diskful replica is " +
 				"disconnected or its node is offline; without this vote, writes could stop",
 			"Bring the node of that replica back online; the deletion then continues automatically. " +

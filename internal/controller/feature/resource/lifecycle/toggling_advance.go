@@ -34,7 +34,8 @@ func advanceReplica(tx *model.Tx, r *model.Resource) {
 		}
 	case model.ToggleRemoveRequested:
 		// Disks are removed one at a time, and never the last UpToDate disk.
-		if replica.HasDataElsewhere(tx.World, r) && !replica.IsPeerRemovingDisk(tx.World, r) {
+		isRedundant := replica.HasDataElsewhere(tx.World, r) && !replica.MayWriteUnseen(tx.World, r)
+		if isRedundant && !replica.IsPeerRemovingDisk(tx.World, r) {
 			next := asRemoving(r)
 			next.DiskRemovalCount++
 			tx.PutResource(next)

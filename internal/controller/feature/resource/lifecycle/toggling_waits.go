@@ -84,6 +84,10 @@ func toggleWait(w *model.World, r *model.Resource) operation.Wait {
 				Correction: "The removal continues automatically once another replica is UpToDate. " + howToCancel,
 			}
 		}
+		if b := replica.UnseenWrites(w, r); b != nil {
+			return operation.Wait{Missing: "the disk is retained for now", Reason: b.Cause,
+				Correction: b.Correction + " " + howToCancel}
+		}
 		return operation.Wait{
 			Missing: "the disk is retained for now",
 			Reason:  "another replica is removing its disk, and disks are removed one at a time",
