@@ -53,6 +53,9 @@ func TestInactiveDiskKeepsTheWritesOfItsOfflineNode(t *testing.T) {
 				c.ExpectRejected("DELETE", replicasOfData+"/n1", nil, "'n1'")
 				comeBack()
 				c.ExpectRejected("DELETE", replicasOfData+"/n1", nil, "'n1'")
+				if name == "evicted" {
+					c.ExpectRejected("PUT", tc.rejoin, map[string]bool{"delete_resources": true}, "node 'n1' may")
+				}
 				c.Must(tc.method, tc.rejoin, struct{}{})
 				settle()
 				c.ExpectReads("late", "n1", "n2")

@@ -51,6 +51,8 @@ func diskRefusal(tx *model.Tx, a act) string {
 	switch now, _ := w.Resources.Get(a.Resource, a.Node); {
 	case now.Deleting != nil && replica.IsInUse(w, now):
 		return "it is in use"
+	case a.replica.MayHaveUnseenWrites:
+		return "its node may have written to it while its satellite was offline"
 	case !w.Online(a.Node) && replica.MayWriteUnseen(tx.Base(), a.replica): // the removal itself may turn quorum off
 		return "its node is offline, and may have been writing to it"
 	case !replica.HasDataElsewhere(w, a.replica):

@@ -52,7 +52,8 @@ func checkUnseenWrites(tx *model.Tx) error {
 			}
 			if b := replica.UnseenWrites(tx.Base(), old); b != nil {
 				return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' may have the latest data.",
-					d.Name, r.Node).Because("%s", b.Cause).Fix("%s", b.Correction).
+					d.Name, r.Node).Because("%s", b.Cause).
+					Fix("%s Delete the replica only once it is active again.", b.Correction).
 					Ref("RscDfn", d.Name).Ref("Node", r.Node)
 			}
 		}

@@ -52,7 +52,7 @@ func FailedVolumeStop(w *model.World, replicas []*model.Resource, number int) *B
 	for _, r := range replicas {
 		if st, ok := CurrentStatus(w, r); ok && mayKeepDevice(r, st, number) {
 			return Blocked(
-				fmt.Sprintf("node '%s' has failed to remove the device, and applications there may still write", r.Node),
+				fmt.Sprintf("node '%s' cannot remove the device, and applications there may still write", r.Node),
 				fmt.Sprintf("Fix the problem that 'resource list -r %[2]s' shows, and repeat the command. If the "+
 					"storage is permanently lost, run 'resource delete %[1]s %[2]s' first.", r.Node, r.Definition))
 		}

@@ -62,9 +62,8 @@ func KeepsUnseenWrites(before, w *model.World, r *model.Resource) bool {
 		if !r.MayHaveUnseenWrites || r.Inactive || !HasScanned(w, r) {
 			return r.MayHaveUnseenWrites
 		}
-		// From here on, the reports show whether the peers have its data. A disk that fails may never get to join.
-		st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
-		return membership.IsExcluded(r) && st.Progress != model.ProgressFailed
+		// From here on, the reports show whether the peers have its data. A lost disk may never get to join.
+		return membership.IsExcluded(r) && !HasLostStorage(w, r)
 	}
 	isWrittenOff := func(o *model.Resource) bool {
 		isOut := o.Inactive || membership.IsExcluded(o) || (o.Node != r.Node && membership.IsLeaving(o))
@@ -89,7 +88,8 @@ func UnseenWrites(w *model.World, r *model.Resource) *Blocker {
 		return nil
 	}
 	return Blocked(fmt.Sprintf("node '%s' may have written to the disk while its satellite was offline", r.Node),
-		cmp.Or(adviceToRun(w, r), "Wait until the replica has connected to its peers."))
+		cmp.Or(adviceToRun(w, r),
+			"Wait until the replica has joined its peers; see 'explain resource "+r.Definition+"'."))
 }
 
 // OfflineWriter returns why a volume must not be deleted or rolled back without the offline nodes, or nil. Once the
