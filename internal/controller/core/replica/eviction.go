@@ -46,7 +46,6 @@ func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
 }
 
 // EvictedLastDisk returns a disk that an eviction has deactivated, if the resource has no active disk left, or nil.
-// Nothing can replace such a disk, so the eviction does not give its data up.
 func EvictedLastDisk(w *model.World, definition string) *model.Resource {
 	rs := Replicas(w, definition)
 	if slices.ContainsFunc(rs, HasActiveDisk) {

@@ -95,10 +95,6 @@ func UnseenWrites(w *model.World, r *model.Resource) *Blocker {
 // OfflineWriter returns why a volume must not be deleted or rolled back without the offline nodes, or nil. Once the
 // other nodes have done that, their writes could not be kept.
 func OfflineWriter(w *model.World, definition string) *Blocker {
-	if r := EvictedLastDisk(w, definition); r != nil {
-		return Blocked("the data is on the evicted node '"+r.Node+"', and applications there may still write",
-			adviceToRun(w, r))
-	}
 	return unseenWriter(w, definition, func(r *model.Resource) bool { return !w.Online(r.Node) })
 }
 
