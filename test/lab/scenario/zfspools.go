@@ -284,7 +284,7 @@ func (c cluster) checkExportedZpool(ctx context.Context, t *testing.T, single zf
 	}
 	awaitFault := func(want bool) {
 		c.await(ctx, t, "the new state of the pool", func() (bool, string) {
-			out := fmt.Sprint(c.lab.Node(1).Run(ctx, vm.BinaryClient, "storage-pool", "list"))
+			out := c.outputOf(ctx, "storage-pool", "list")
 			return strings.Contains(out, "zpool import") == want, out
 		})
 	}
