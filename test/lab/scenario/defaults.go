@@ -79,10 +79,10 @@ resource stock {
 }
 `
 
-// fioAgainstStock compares a default volume with hand-made DRBD in the same pool. The runs alternate, so that other
-// load on the host affects both.
+// fioAgainstStock compares a default volume with hand-made DRBD in the same pool. They take turns at going first, so
+// that other load on the host affects both.
 func fioAgainstStock(ctx context.Context, t *testing.T, l *vm.Lab) {
-	const runs = 3
+	const runs = 11 // single ratios vary by 20 %
 	noError(t, l.AddPackages(ctx, "fio"))
 	c := bringUpReplicated(ctx, t, l)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "64M")
@@ -106,8 +106,13 @@ drbdadm up stock`)
 	writeIOPS("/dev/drbd900", "fill")
 	for _, job := range []string{"randwrite-4k", "write-64k"} {
 		var ratios []float64
+		order, iops := []string{device, "/dev/drbd900"}, map[string]float64{}
 		for range runs {
-			ratios = append(ratios, writeIOPS(device, job)/writeIOPS("/dev/drbd900", job))
+			slices.Reverse(order)
+			for _, d := range order {
+				iops[d] = writeIOPS(d, job)
+			}
+			ratios = append(ratios, iops[device]/iops["/dev/drbd900"])
 		}
 		slices.Sort(ratios)
 		t.Logf("%s: IOPS relative to stock DRBD: %.2f", job, ratios)
