@@ -53,6 +53,10 @@ func TestInactiveDiskKeepsTheWritesOfItsOfflineNode(t *testing.T) {
 				c.ExpectRejected("DELETE", replicasOfData+"/n1", nil, "'n1'")
 				comeBack()
 				c.ExpectRejected("DELETE", replicasOfData+"/n1", nil, "'n1'")
+				alert := map[string]string{"evicted": "n1 was evicted", "deactivated": "may have the latest data"}[name]
+				if _, body := c.Call("GET", "/v1/status", nil); !strings.Contains(string(body), alert) {
+					t.Errorf("the alert is missing in %s", body)
+				}
 				if name == "evicted" {
 					c.ExpectRejected("PUT", tc.rejoin, map[string]bool{"delete_resources": true}, "node 'n1' may")
 				}
@@ -156,6 +160,19 @@ func TestEvictedNodeWithoutAMajorityIsNoObstacle(t *testing.T) {
 	}
 }
 
+func TestDeletingADeadTiebreakerKeepsItsReplacement(t *testing.T) {
+	withData(t, 4, []string{"n1", "n2"}, func(t *testing.T, c *clustertest.Cluster) {
+		c.PowerOff("n3")
+		c.Must("PUT", "/v1/nodes/n3/evict?wait=1m", nil)
+		settle()
+		c.Call("DELETE", replicasOfData+"/n3?wait=1m", nil)
+		settle()
+		if r, ok := c.World().Resources.Get("data", "n4"); !ok || r.Diskless != model.Tiebreaker || r.Deleting != nil {
+			t.Errorf("the replica on n4 is %+v", r)
+		}
+	})
+}
+
 // withBlindNode runs a test on plain disks on n1 and n2, where the pool cannot be scanned.
 func withBlindNode(t *testing.T, test func(*testing.T, *race)) {
 	for tool, kind := range map[string]v1.ProviderKind{"lvs": v1.ProviderKindLvmThin, "zfs": v1.ProviderKindZfsThin} {
@@ -203,6 +220,22 @@ func TestPlainDisksCanBeDeletedBesideADeadPool(t *testing.T) {
 		settle()
 		if _, remains := c.World().Resources.Get("aa", "n1"); remains {
 			t.Error("the replica on n1 remains")
+		}
+	})
+}
+
+func TestCanceledDeletionNamesTheDisksThatAreLeft(t *testing.T) {
+	withBlindNode(t, func(t *testing.T, c *race) {
+		device := c.devices("n2")[0]
+		c.Call("DELETE", aa+"?wait=1s", nil)
+		c.write("n2", device, "late")
+		c.Node("n2").Stop()
+		settle()
+		c.Node("n2").Machine.SetFaults(clustertest.FailCommands())
+		c.PowerOn("n2")
+		settle()
+		if _, body := c.Call("GET", "/v1/operations", nil); !strings.Contains(string(body), "disks on node 'n2';") {
+			t.Errorf("the remaining disk is missing in %s", body)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
@@ -81,11 +82,25 @@ const fixInUse = "Unmount it or stop the application that uses it, then repeat t
 // RecordOpened records that a deletion was canceled because of an open device. Its request may have ended long ago.
 // It returns the recorded error.
 func RecordOpened(tx *model.Tx, resource, node string) *apierror.Error {
+	cause := "it has been opened on node '" + node + "' since the command started"
+	// Without DRBD, each disk has its own data, and the deletion does not wait for offline nodes.
+	if d, ok := tx.Base().Definitions.Get(resource); ok && d.Deleting != nil && !replica.IsReplicated(d) {
+		cause += "; it keeps its disks on " + describe.NodeNames(nodesWithKeptDisks(tx.World, resource)) +
+			"; any other was deleted while a node was offline, and may be in the trash"
+	}
 	failure := apierror.New(v1.FailInUse, "The deletion was canceled, because resource '%s' is in use.", resource).
-		Because("it has been opened on node '%s' since the command started", node).Fix(fixInUse).
-		Ref("RscDfn", resource).Ref("Node", node)
+		Because("%s", cause).Fix(fixInUse).Ref("RscDfn", resource).Ref("Node", node)
 	recordFailure(tx, resource, failure)
 	return failure
+}
+
+func nodesWithKeptDisks(w *model.World, resource string) (nodes []string) {
+	for r := range w.Resources.Under(resource) {
+		if r.Deleting == nil && ownsDisk(r) {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
 }
 
 // RecordDiverged records that the deletion of a replica was canceled because of a split brain.

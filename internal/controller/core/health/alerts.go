@@ -33,6 +33,7 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 	f.checkMounts(d, h)
 	f.checkSettings(d, h)
 	f.checkQuorumSetting(d)
+	f.checkUnseenWrites(d)
 	isWaiting := func(m member) bool {
 		return m.awaitsPeer() || (m.isReporting() && m.status.DRBD.AwaitsPeer && slices.Contains(h.Suspended, m.Node))
 	}

@@ -45,3 +45,19 @@ func (f *Collector) addPendingDeletion(r *model.Resource) {
 			Command:    "holdfast " + replica.UndeleteCommands(f.World, r)[0]}
 	})
 }
+
+// checkUnseenWrites reports inactive disks that may be ahead of the active ones. An offline node has its own alert.
+func (f *Collector) checkUnseenWrites(d *model.Definition) {
+	for r := range f.World.Resources.Under(d.Name) {
+		if !r.MayHaveUnseenWrites || !r.Inactive || !f.World.Online(r.Node) {
+			continue
+		}
+		f.Add("unseen writes "+r.Node+" "+d.Name, d.Name, func() v1.Alert {
+			b := replica.UnseenWrites(f.World, r)
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
+				Message: "An inactive disk on node " + r.Node + " may have the latest data.",
+				Cause:   b.Cause, Correction: b.Correction,
+				Command: "holdfast " + replica.ActivateCommand(f.World, r)}
+		})
+	}
+}

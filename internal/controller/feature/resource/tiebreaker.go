@@ -65,9 +65,11 @@ func applyToExisting(tx *model.Tx, res *model.Resource, spec replica.Spec) *mode
 }
 
 // applyTiebreakerChoice updates the automatic tiebreaker setting when a user deletes a replica. Deleting a
-// tiebreaker without keep_tiebreaker disables automatic tiebreakers. It reports whether the replica is kept.
+// working tiebreaker without keep_tiebreaker disables automatic tiebreakers. It reports whether the replica is kept.
 func applyTiebreakerChoice(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
-	if !replica.IsReplicated(d) || (!keep && res.Diskless != model.Tiebreaker) {
+	// Removing a tiebreaker that is out of service is no decision against its replacement.
+	isInService := res.Diskless == model.Tiebreaker && !res.Inactive && tx.Online(res.Node)
+	if !replica.IsReplicated(d) || (!keep && !isInService) {
 		return nil, false
 	}
 	decision := drbd.DeleteTiebreaker(d.Name, res.Node, keep)
