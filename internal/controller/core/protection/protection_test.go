@@ -54,7 +54,7 @@ func TestResource(t *testing.T) {
 		c.Node("n1").Start(c.Logger())
 		time.Sleep(time.Minute)
 		c.Node("n1").Machine.SetFaults(clustertest.FailCommands("drbdadm", "drbdsetup")) // the deletion stays pending
-		c.Must("DELETE", data+"/volume-definitions/0?wait=false", nil)
+		c.Call("DELETE", data+"/volume-definitions/0?wait=false", nil)                   // it may already report that failure
 		c.ExpectRejected("PUT", data, protect("true"), "being deleted")
 	})
 }
