@@ -25,6 +25,8 @@ type capabilityCache struct {
 	mu      sync.Mutex
 	cached  *wire.Welcome
 	running chan struct{}
+	// isOld is set if the last probe has timed out, so that cached is from an earlier one.
+	isOld bool
 }
 
 // get returns the result of a fresh probe, or the cached result if the probe takes too long. Concurrent
@@ -42,6 +44,12 @@ func (c *capabilityCache) get(ctx context.Context) wire.Welcome {
 	}
 	select {
 	case <-done:
+		c.mu.Lock()
+		isOld := c.isOld
+		c.mu.Unlock()
+		if isOld {
+			return c.withFreshResources(ctx)
+		}
 	case <-timeout:
 		return c.withFreshResources(ctx)
 	case <-ctx.Done():
@@ -82,7 +90,11 @@ func (c *capabilityCache) startProbe(ctx context.Context) <-chan struct{} {
 		defer cancel()
 		w := c.probe(probeCtx)
 		c.mu.Lock()
-		c.cached, c.running = &w, nil
+		// On an overloaded host, the tools that were not reached would count as missing until the next connection.
+		if c.isOld = c.cached != nil && probeCtx.Err() != nil; !c.isOld {
+			c.cached = &w
+		}
+		c.running = nil
 		c.mu.Unlock()
 		close(done)
 	}()

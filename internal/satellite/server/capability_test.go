@@ -38,3 +38,21 @@ func TestSlowProbeDoesNotDelayHandshake(t *testing.T) {
 		synctest.Wait()
 	})
 }
+
+func TestProbeThatTimesOutKeepsTheCapabilities(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &capabilityCache{listRunning: func(context.Context) []wire.DRBDRunning { return nil }}
+		c.probe = func(ctx context.Context) wire.Welcome {
+			if c.last().CanCopy {
+				<-ctx.Done()
+			}
+			return wire.Welcome{CanCopy: ctx.Err() == nil}
+		}
+		for range 3 {
+			if !c.get(t.Context()).CanCopy {
+				t.Error("the capability is gone")
+			}
+			time.Sleep(2 * probeTimeout) // simulated time
+		}
+	})
+}
