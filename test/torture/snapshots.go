@@ -316,6 +316,13 @@ func (w *worker) acknowledgeFailedRollback(ctx context.Context, res *resource) (
 		if ok && strings.Contains(alert.Message, "rollback") {
 			return true, errors.Join(err, w.removeSnapshot(ctx, res.name, safety))
 		}
+		// A rollback that is given up before it has deleted anything leaves no safety snapshot.
+		id, ok := strings.CutPrefix(alert.Command, "holdfast operation acknowledge ")
+		if ok && strings.HasPrefix(alert.Message, "The rollback of "+res.name+" to ") {
+			return true, errors.Join(err, w.await(ctx, "the acknowledgment", func(ctx context.Context) error {
+				return errorOf(w.API.Operations.Acknowledge(ctx, id))
+			}))
+		}
 	}
 	return false, err
 }
