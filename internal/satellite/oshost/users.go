@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 )
@@ -31,8 +32,11 @@ func (*Host) DeviceUse(path string) string {
 	return ""
 }
 
+// probingTools matches the processes that open any device for a moment at any time, also in the satellite's own scans.
+var probingTools = regexp.MustCompile(`udev|^(losetup|blkid|lsblk|lvs|vgs|pvs)\n$`)
+
 // FindOpener names another process that has a block device open, or returns "". Hypervisors do not open their disks
-// exclusively. It sees only the processes in its PID namespace, and ignores udev, which probes devices at any time.
+// exclusively. It sees only the processes in its PID namespace, and ignores those that only probe devices.
 func FindOpener(path string) string {
 	device, isDevice := deviceNumber(path)
 	if !isDevice {
@@ -49,7 +53,7 @@ func FindOpener(path string) string {
 		if number, ok := deviceNumber(file); !ok || number != device {
 			continue
 		}
-		if name, err := os.ReadFile("/proc/" + pid + "/comm"); err == nil && !bytes.Contains(name, []byte("udev")) {
+		if name, err := os.ReadFile("/proc/" + pid + "/comm"); err == nil && !probingTools.Match(name) {
 			return fmt.Sprintf("process %s (%s)", pid, bytes.TrimSpace(name))
 		}
 	}
