@@ -91,7 +91,8 @@ func (c *capabilityCache) startProbe(ctx context.Context) <-chan struct{} {
 		w := c.probe(probeCtx)
 		c.mu.Lock()
 		// On an overloaded host, the tools that were not reached would count as missing until the next connection.
-		if c.isOld = c.cached != nil && probeCtx.Err() != nil; !c.isOld {
+		c.isOld = c.cached != nil && probeCtx.Err() != nil
+		if !c.isOld {
 			c.cached = &w
 		}
 		c.running = nil

@@ -54,7 +54,8 @@ func TestResource(t *testing.T) {
 		c.Node("n1").Start(c.Logger())
 		time.Sleep(time.Minute)
 		c.Node("n1").Machine.SetFaults(clustertest.FailCommands("drbdadm", "drbdsetup")) // the deletion stays pending
-		c.Call("DELETE", data+"/volume-definitions/0?wait=false", nil)                   // it may already report that failure
+		// The response may already report that failure.
+		c.Call("DELETE", data+"/volume-definitions/0?wait=false", nil)
 		c.ExpectRejected("PUT", data, protect("true"), "being deleted")
 	})
 }
