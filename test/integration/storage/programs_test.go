@@ -69,7 +69,7 @@ func TestProgramsOfACreation(t *testing.T) {
 // The order of goroutines can add a scan, but never removes one, so the test takes the best of several deletions.
 func TestScansOfADeletion(t *testing.T) {
 	// One for the destruction gate, and one each before DRBD goes down and before the rename.
-	const want, attempts = 3, 10
+	const want, attempts = 3, 60 // about every second attempt has the additional scan
 	var got string
 	for range attempts {
 		synctest.Test(t, func(t *testing.T) {
