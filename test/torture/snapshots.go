@@ -261,6 +261,8 @@ func (w *worker) rollBack(ctx context.Context, res *resource) error {
 		}); err != nil {
 			return err
 		}
+		// A rollback fails if it loses a node that can still write, so the next attempt runs without that fault.
+		interrupt = interrupt && refused != nil
 		oldOrNew := &expectation{append([]content{previous}, s.want.candidates...)}
 		if err := w.verify(ctx, res, oldOrNew); err != nil {
 			return err
