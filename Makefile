@@ -7,7 +7,7 @@ LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTER   := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast-test/$(notdir $(LINT))/golangci-lint
 # The name depends on the pinned versions, so that changing them creates a new environment.
 SITE_ENV := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast-test/mkdocs-$(firstword $(shell cksum packaging/site/requirements.txt))
-# All modules that contain code. test/s3/server and k8s/testbed/sidecars only pin versions of tools.
+# All modules that contain code. test/s3/server and k8s/testbed/{sidecars,upstream} only build other projects' tools.
 MODULES  := . k8s k8s/image k8s/testbed/dns test/golinstor
 PKG      := github.com/holdfast-storage/holdfast
 BINARIES := holdfast holdfast-controller holdfast-satellite

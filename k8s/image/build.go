@@ -167,10 +167,11 @@ func layerOf(files map[string]file) (v1.Layer, error) {
 	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
 }
 
-// wrapBinary builds an image from the binary at the first path and the files at the other paths.
-func wrapBinary(name, out string, paths []string) error {
+// wrapBinary builds an image from the binary at the first path and the files at the other paths, on top of
+// the tar file base, which may be empty. The archive is named after the image.
+func wrapBinary(name, out, base string, paths []string) error {
 	if name == "" || len(paths) == 0 {
-		return errors.New("usage: image wrap -name NAME:TAG -out DIR BINARY [FILE...]")
+		return errors.New("usage: image wrap -name NAME:TAG -out DIR [-base TAR] BINARY [FILE...]")
 	}
 	entry := "/usr/bin/" + filepath.Base(paths[0])
 	files := map[string]file{}
@@ -185,9 +186,18 @@ func wrapBinary(name, out string, paths []string) error {
 	if err != nil {
 		return err
 	}
-	image, err := imageOf(runtime.GOARCH, entry, nil, layer)
+	layers := []v1.Layer{layer}
+	if base != "" {
+		below, err := tarball.LayerFromFile(base, tarball.WithMediaType(types.OCILayer))
+		if err != nil {
+			return fmt.Errorf("cannot read -base: %w", err)
+		}
+		layers = []v1.Layer{below, layer}
+	}
+	image, err := imageOf(runtime.GOARCH, entry, nil, layers...)
 	if err != nil {
 		return err
 	}
-	return writeArchive(filepath.Join(out, filepath.Base(paths[0])+".tar"), name, []v1.Image{image})
+	repository, _, _ := strings.Cut(filepath.Base(name), ":")
+	return writeArchive(filepath.Join(out, repository+".tar"), name, []v1.Image{image})
 }

@@ -3,7 +3,7 @@
 //
 //	image build -bin DIR -out DIR [-tag TAG] [-arch amd64,arm64] [IMAGE...]
 //	image push -to REGISTRY ARCHIVE...
-//	image wrap -name NAME:TAG -out DIR BINARY [FILE...]
+//	image wrap -name NAME:TAG -out DIR [-base TAR] BINARY [FILE...]
 //
 // The build command reads the binaries from one subdirectory of -bin per architecture. The wrap command
 // builds an image from one static binary, for tests. The archives are OCI image layouts, which 'ctr images
@@ -67,8 +67,9 @@ func run(ctx context.Context, args []string) error {
 	case "wrap":
 		name := flags.String("name", "", "name and tag of the image")
 		out := flags.String("out", ".", "directory for the archive")
+		base := flags.String("base", "", "tar file with further content of the image")
 		paths := parse()
-		return wrapBinary(*name, *out, paths)
+		return wrapBinary(*name, *out, *base, paths)
 	}
 	return usage
 }

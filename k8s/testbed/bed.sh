@@ -106,7 +106,7 @@ X
 }
 
 # Images are unpacked when a pod needs them.
-load() { local f; for f in "$B"/images/*.tar; do inns "$1" ctr -a "$L/n$1/cd/sock" -n k8s.io images import --no-unpack "$f" >/dev/null; done; }
+load() { local f; for f in "$B"/{,upstream/}images/*.tar; do inns "$1" ctr -a "$L/n$1/cd/sock" -n k8s.io images import --no-unpack "$f" >/dev/null; done; }
 
 kubelet() { # NUMBER: starts the kubelet and kube-proxy
   local n=$1 d=$L/n$1

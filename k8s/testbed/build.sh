@@ -40,5 +40,6 @@ for p in pause app ledger; do
   (cd .. && "$go" build -trimpath -ldflags "-s -w" -o "$BIN/$p" "./testbed/$p")
   image -name "localhost/$p:1" "$BIN/$p"
 done
+upstream/build.sh
 cp "$root"/dist/images/*.tar "$BIN/images/"
 PATH=$BIN:$PATH ../deploy/package.sh "$BIN/charts" 0.0.0 dev

@@ -66,3 +66,14 @@ install_snapshot_controller() {
   k apply --server-side -k "$module/config/crd" >/dev/null
   k apply -f snapshot-controller.yaml >/dev/null
 }
+
+# install_with_kustomize installs Holdfast as the guide does, with a file pool on each of the nodes n1 to n3.
+install_with_kustomize() {
+  install_snapshot_controller
+  cp guides/kustomization.yaml "$BIN/charts/holdfast.yaml" "$BED"
+  k apply --server-side -k "$BED" >/dev/null
+  until_ok k apply -f cluster.yaml
+  storage_ready n1 n2 n3
+  await -n "$ns" pods --all --for=condition=Ready
+  await linstorcluster/linstorcluster --for=condition=Available
+}

@@ -4,13 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
 
-install_snapshot_controller
-cp guides/kustomization.yaml "$BIN/charts/holdfast.yaml" "$BED"
-k apply --server-side -k "$BED" >/dev/null
-until_ok k apply -f cluster.yaml
-storage_ready n1 n2 n3
-await -n "$ns" pods --all --for=condition=Ready
-await linstorcluster/linstorcluster --for=condition=Available
+install_with_kustomize
 step "Holdfast is running, and its driver is registered on all nodes"
 
 ./privileges.sh

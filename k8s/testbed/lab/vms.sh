@@ -24,6 +24,7 @@ disk() {
   "${enter[@]}" "$d/usr/bin/containerd" -c /dev/null --root "$d/root" --state "$BED/disk.state" -a "$socket" >"$BED/disk.log" 2>&1 &
   until_ok ctr -a "$socket" version
   for image in pause ledger; do ctr -a "$socket" -n k8s.io images import "$BIN/images/$image.tar" >/dev/null; done
+  for image in "$BIN"/upstream/images/*.tar; do ctr -a "$socket" -n k8s.io images import "$image" >/dev/null; done
   for image in "$@"; do "${enter[@]}" ctr -a "$socket" -n k8s.io images pull --plain-http "$image" >/dev/null; done
   kill $!; wait $! || true
   umount "$d"

@@ -1,0 +1,26 @@
+# shellcheck shell=bash
+# Runs Kubernetes' external storage suite, from the parent directory. UPSTREAM_FOCUS selects specs by a regular expression.
+
+# upstream_suite SINGLE_NODE SPECS PARAMETERS: runs the suite on a class with these parameters, and fails unless at least
+# SPECS specs pass. SINGLE_NODE is true if the class's volumes are accessible on only one node.
+upstream_suite() {
+  local report=$BED/upstream.json passed
+  sed "s/SINGLE_NODE/$1/" upstream/driver.yaml >"$BED/driver.yaml"
+  k apply -f - >/dev/null <<X
+---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: upstream}, provisioner: linstor.csi.linbit.com,
+ allowVolumeExpansion: true, volumeBindingMode: WaitForFirstConsumer, parameters: {csi.storage.k8s.io/fstype: xfs, $3}}
+---
+{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshotClass, metadata: {name: upstream}, driver: linstor.csi.linbit.com, deletionPolicy: Delete}
+X
+  # Disruptive specs restart the kubelet over SSH. The others need Windows or SELinux nodes, or alpha features.
+  ./bed.sh in 1 "$BIN/upstream/ginkgo" --no-color --silence-skips --procs "${UPSTREAM_PROCS:-8}" --timeout 4h \
+    --focus "External.Storage.*${UPSTREAM_FOCUS:-}" --skip '\[Disruptive\]|\[Feature:(Windows|SELinux|OffByDefault)' \
+    --output-dir "$BED" --json-report upstream.json "$BIN/upstream/suite" -- \
+    -kubeconfig "$BED/admin.conf" -kubectl-path "$BIN/kubectl" -storage.testdriver "$BED/driver.yaml" >"$BED/upstream.log" 2>&1 ||
+    fail "the upstream suite failed; see $BED/upstream.log: $(tail -n 40 "$BED/upstream.log")"
+  passed=$(jq '[.[].SpecReports[] | select(.LeafNodeType == "It" and .State == "passed")] | length' "$report")
+  echo "      $passed specs passed. The suite itself skipped:"
+  jq -r '.[].SpecReports[] | select(.State == "skipped") | .Failure.Message // empty' "$report" | sort | uniq -c | sort -rn | cut -c1-140
+  [ -n "${UPSTREAM_FOCUS:-}" ] || [ "$passed" -ge "$2" ] || fail "only $passed of the expected $2 specs ran"
+}
