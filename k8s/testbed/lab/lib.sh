@@ -14,7 +14,7 @@ push() {
   for image in "${@:2}"; do ./bed.sh in 1 "$BIN/image" push -to $registry "$BIN/lab/$1/images/holdfast-$image.tar" >/dev/null; done
 }
 
-# writer NAME CLASS: creates a StatefulSet that appends to a ledger on a new volume.
+# writer NAME CLASS [NODE]: creates a StatefulSet that appends to a ledger on a new volume, and prefers the node.
 writer() {
   k apply -f - >/dev/null <<X
 apiVersion: apps/v1
@@ -26,6 +26,8 @@ spec:
     metadata: {labels: {app: $1}}
     spec:
       nodeSelector: {lab: vm}
+      affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [
+        {weight: 100, preference: {matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [${3:-any}]}]}}]}}
       securityContext: {runAsUser: 1000, fsGroup: 1000}
       containers: [{name: ledger, image: "localhost/ledger:1", args: [/data/ledger, $1, "10.77.0.1:9000"], volumeMounts: [{name: data, mountPath: /data}]}]
   volumeClaimTemplates:
@@ -80,6 +82,12 @@ snapshot() {
 
 # in_sync NODE VOLUME REPLICAS: checks that DRBD on the node sees that many UpToDate replicas.
 in_sync() { [ "$(vm "$1" "drbdsetup status $2" | grep -c 'disk:UpToDate')" = "$3" ]; }
+
+# has_vote_in_each_zone VOLUME: checks that DRBD runs the volume in all three zones.
+has_vote_in_each_zone() {
+  local n
+  for n in n2 n3 n4; do vm $n "drbdsetup status $1" >/dev/null || return; done
+}
 
 # is_encrypted CLAIM: checks on the disks that the claim has two replicas, and that neither holds clear text.
 is_encrypted() {

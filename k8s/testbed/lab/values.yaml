@@ -24,3 +24,5 @@ storageClasses:
     property.linstor.csi.linbit.com/StorPoolNameDrbdMeta: ext-meta-pool
 - name: encrypted
   parameters: {autoPlace: "2", storagePool: lvm-thin, encryption: "true"}
+- name: zonal
+  parameters: {autoPlace: "2", storagePool: lvm-thin, replicasOnDifferent: topology.kubernetes.io/zone}

@@ -7,7 +7,7 @@ out=${BIN:?}/upstream go=${GO:-go}
 export GOWORK=off
 [ ! -d "$out/images" ] || exit 0
 
-"$go" test -c -ldflags '-s -w' -o "$out/suite" .
+"$go" test -c -ldflags '-s -w' -o "$out/suite.test" .
 "$go" build -ldflags '-s -w' -o "$out/" ./standin github.com/onsi/ginkgo/v2/ginkgo
 
 busybox=$(command -v busybox)

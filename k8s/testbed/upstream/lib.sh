@@ -16,7 +16,7 @@ X
   # Disruptive specs restart the kubelet over SSH. The others need Windows or SELinux nodes, or alpha features.
   ./bed.sh in 1 "$BIN/upstream/ginkgo" --no-color --silence-skips --procs "${UPSTREAM_PROCS:-8}" --timeout 4h \
     --focus "External.Storage.*${UPSTREAM_FOCUS:-}" --skip '\[Disruptive\]|\[Feature:(Windows|SELinux|OffByDefault)' \
-    --output-dir "$BED" --json-report upstream.json "$BIN/upstream/suite" -- \
+    --output-dir "$BED" --json-report upstream.json "$BIN/upstream/suite.test" -- \
     -kubeconfig "$BED/admin.conf" -kubectl-path "$BIN/kubectl" -storage.testdriver "$BED/driver.yaml" >"$BED/upstream.log" 2>&1 ||
     fail "the upstream suite failed; see $BED/upstream.log: $(tail -n 40 "$BED/upstream.log")"
   passed=$(jq '[.[].SpecReports[] | select(.LeafNodeType == "It" and .State == "passed")] | length' "$report")
