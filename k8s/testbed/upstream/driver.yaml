@@ -1,6 +1,7 @@
 # What the suite may expect of the driver. upstream/lib.sh replaces the placeholder.
 StorageClass: {FromExistingClassName: upstream}
 SnapshotClass: {FromExistingClassName: upstream}
+VolumeAttributesClass: {FromExistingClassName: upstream}
 DriverInfo:
   Name: linstor.csi.linbit.com
   SupportedSizeRange: {Min: 320Mi} # the smallest XFS

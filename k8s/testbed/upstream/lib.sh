@@ -12,13 +12,16 @@ upstream_suite() {
  allowVolumeExpansion: true, volumeBindingMode: WaitForFirstConsumer, parameters: {csi.storage.k8s.io/fstype: xfs, $3}}
 ---
 {apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshotClass, metadata: {name: upstream}, driver: linstor.csi.linbit.com, deletionPolicy: Delete}
+---
+{apiVersion: storage.k8s.io/v1, kind: VolumeAttributesClass, metadata: {name: upstream}, driverName: linstor.csi.linbit.com,
+ parameters: {property.linstor.csi.linbit.com/Aux/tier: gold}}
 X
-  # Disruptive specs restart the kubelet over SSH. The others need Windows or SELinux nodes, or alpha features.
+  # Disruptive specs restart the kubelet over SSH. The others need Windows or SELinux nodes, or a volume populator.
   ./bed.sh in 1 "$BIN/upstream/ginkgo" --no-color --silence-skips --procs "${UPSTREAM_PROCS:-8}" --timeout 4h \
-    --focus "External.Storage.*${UPSTREAM_FOCUS:-}" --skip '\[Disruptive\]|\[Feature:(Windows|SELinux|OffByDefault)' \
+    --focus "External.Storage.*${UPSTREAM_FOCUS:-}" --skip '\[Disruptive\]|\[Feature:(Windows|SELinux)|any volume data source' \
     --output-dir "$BED" --json-report upstream.json "$BIN/upstream/suite.test" -- \
     -kubeconfig "$BED/admin.conf" -kubectl-path "$BIN/kubectl" -storage.testdriver "$BED/driver.yaml" >"$BED/upstream.log" 2>&1 ||
-    fail "the upstream suite failed; see $BED/upstream.log: $(tail -n 40 "$BED/upstream.log")"
+    fail "the upstream suite failed; see $BED/upstream.log: $(sed -n '/^Summarizing/,$p' "$BED/upstream.log")"
   passed=$(jq '[.[].SpecReports[] | select(.LeafNodeType == "It" and .State == "passed")] | length' "$report")
   echo "      $passed specs passed. The suite itself skipped:"
   jq -r '.[].SpecReports[] | select(.State == "skipped") | .Failure.Message // empty' "$report" | sort | uniq -c | sort -rn | cut -c1-140
