@@ -137,6 +137,9 @@ func (m *fakeMounter) Source(target string) (string, error) {
 	return "", nil
 }
 
+// Failure implements mount.Mounter.
+func (m *fakeMounter) Failure(string) (string, error) { return "", nil }
+
 // Mount implements mount.Mounter.
 func (m *fakeMounter) Mount(_ context.Context, r mount.Request) error {
 	m.mu.Lock()

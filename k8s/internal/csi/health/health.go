@@ -50,6 +50,12 @@ func OnNode(id, node string, replicas []v1.ResourceWithVolumes) *csi.VolumeHealt
 	return Volume(id, replicas)
 }
 
+// FailedFileSystem returns the health of a volume whose file system has failed on a node.
+func FailedFileSystem(id, node, failure string) *csi.VolumeHealth {
+	return unhealthy(id, csi.VolumeHealthErrorType_INACCESSIBLE, "FileSystemFailed",
+		"node "+node+": "+failure+"; delete the pods that use the volume, so that it is mounted again")
+}
+
 func unhealthy(id string, status csi.VolumeHealthErrorType, reason, message string) *csi.VolumeHealth {
 	message += "; see 'linstor explain resource " + handle.Resource(id) + "'"
 	return &csi.VolumeHealth{VolumeId: id, HealthStatuses: []*entry{{Status: status, Reason: reason, Message: message}}}

@@ -39,6 +39,9 @@ type Mounter interface {
 	Targets(device string) ([]string, error)
 	// Source returns the device mounted at a path, or "" if nothing is mounted there.
 	Source(target string) (string, error)
+	// Failure describes why the file system at a path no longer works until it is mounted again. It returns ""
+	// if the file system works, or if no local file system is mounted there.
+	Failure(target string) (string, error)
 	Mount(ctx context.Context, r Request) error
 	// MountNFS mounts an NFS export.
 	MountNFS(ctx context.Context, n NFS) error

@@ -20,6 +20,15 @@ func (s *Server) NodeGetVolumeHealth(
 	if err := requireFields("volume ID", handle.Resource(id)); err != nil {
 		return nil, err
 	}
+	for _, path := range []string{r.GetStagingTargetPath(), r.GetVolumePublishPath()} {
+		failure, err := s.cfg.Mounter.Failure(path)
+		if err != nil {
+			return nil, status.Errorf(codes.Internal, "volume %s: %v", id, err)
+		}
+		if failure != "" {
+			return &csi.NodeGetVolumeHealthResponse{VolumeHealth: health.FailedFileSystem(id, s.cfg.Node, failure)}, nil
+		}
+	}
 	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", handle.Resource(id)))
 	if err != nil {
 		return nil, status.Errorf(codes.Unavailable, "cannot list the replicas of volume %s: %v", id, err)

@@ -142,7 +142,7 @@ func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequ
 		// staged here if necessary. Otherwise the empty staging directory would be bind-mounted, and the
 		// pod's data would end up on the node's root disk.
 		staged := stagingMount(r, device)
-		if err := s.ensureMounted(ctx, id, staged); err != nil {
+		if err := s.ensureStaged(ctx, id, staged); err != nil {
 			return err
 		}
 		m.FS, m.StagingPath = staged.FS, staged.Target

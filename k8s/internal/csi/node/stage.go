@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -48,7 +49,7 @@ func (s *Server) NodeStageVolume(
 	if err != nil {
 		return nil, err
 	}
-	return &csi.NodeStageVolumeResponse{}, s.ensureMounted(ctx, r.GetVolumeId(), stagingMount(r, device))
+	return &csi.NodeStageVolumeResponse{}, s.ensureStaged(ctx, r.GetVolumeId(), stagingMount(r, device))
 }
 
 // NodeUnstageVolume unmounts a file system after the last pod has stopped using it.
@@ -91,6 +92,45 @@ func isReaderOnly(c *csi.VolumeCapability) bool {
 	mode := c.GetAccessMode().GetMode()
 	return mode == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY ||
 		mode == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY
+}
+
+// ensureStaged provides a working file system at the staging path. The kubelet does not unstage a volume between
+// a pod and its replacement, so a file system that has failed is mounted again here, which replays its journal.
+func (s *Server) ensureStaged(ctx context.Context, id string, m mount.Request) error {
+	if err := s.ensureMounted(ctx, id, m); err != nil {
+		return err
+	}
+	failure, err := s.cfg.Mounter.Failure(m.Target)
+	if err != nil {
+		return status.Errorf(codes.Internal, "volume %s: %v", id, err)
+	}
+	if failure == "" {
+		return nil
+	}
+	targets, err := s.cfg.Mounter.Targets(m.Device)
+	if err != nil {
+		return status.Errorf(codes.Internal, "volume %s: %v", id, err)
+	}
+	// The kernel keeps the failed file system until its last mount is gone. Unmounting a pod's path would not
+	// release the mounts of its containers, and a restarted container would write to the node's root disk.
+	if pods := slices.DeleteFunc(targets, func(t string) bool { return t == m.Target }); len(pods) > 0 {
+		return status.Errorf(codes.Unavailable, "volume %s: %s, and cannot be mounted again while it is mounted at %s; "+
+			"delete the pods that still use it", id, failure, strings.Join(pods, ", "))
+	}
+	if err = s.cfg.Mounter.Unmount(ctx, m.Target); err == nil {
+		err = s.cfg.Mounter.Mount(ctx, m)
+	}
+	if err == nil {
+		var again string
+		if again, err = s.cfg.Mounter.Failure(m.Target); again != "" {
+			err = errors.New(again)
+		}
+	}
+	if err != nil {
+		return status.Errorf(codes.Unavailable, "volume %s: %s, and mounting it again failed: %v; check the node's "+
+			"kernel log, and stop any process that still has the old mount", id, failure, err)
+	}
+	return nil
 }
 
 // ensureMounted mounts a device unless it is already mounted at the target.
