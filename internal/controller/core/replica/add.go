@@ -286,13 +286,25 @@ func CheckLayers(w *model.World, node string, stack []v1.LayerType) error {
 	return nil
 }
 
+// disklessPool returns the first diskless pool of the resource group that the node has, or else the default.
+func disklessPool(w *model.World, d *model.Definition, n *model.Node) string {
+	if g, ok := w.Groups.Get(d.Group); ok {
+		for _, name := range g.Filter.StoragePoolDisklessList {
+			if p, ok := w.Pools.Get(n.Name, name); ok && p.Diskless() {
+				return name
+			}
+		}
+	}
+	return model.DefaultDisklessPool
+}
+
 func choosePool(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in Spec,
 ) (*model.Pool, error) {
 	name := in.Pool
 	if in.Diskless != model.Diskful {
 		if name == "" {
-			name = model.DefaultDisklessPool
+			name = disklessPool(w, d, n)
 		}
 	} else if name == "" {
 		name = poolProperty(w, d, vd, n, in)
