@@ -33,6 +33,8 @@ type Class struct {
 	Nodes, Clients []string
 	// IgnoreTopology disables the preference for the node that Kubernetes has selected.
 	IgnoreTopology bool
+	// FollowTopology places all replicas, not only the first, in the topologies that Kubernetes prefers.
+	FollowTopology bool
 	// FSOpts are passed to mkfs, and MountOpts (comma-separated) to mount. XFSCommands are run with xfs_io
 	// after each mount.
 	FSOpts, MountOpts, XFSCommands string
@@ -46,6 +48,9 @@ type Class struct {
 	NFS NFS
 
 	encrypted bool
+	policy    string
+	// ineffective describes the parameters that never have an effect.
+	ineffective []string
 }
 
 // Config holds the driver's settings that affect the parsing of classes.

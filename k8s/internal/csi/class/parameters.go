@@ -25,7 +25,6 @@ type setter func(*Class, string) error
 // parameterSetters returns the setters of all storage class parameters by lower-case name. Parameter names are
 // case-insensitive.
 func parameterSetters(cfg Config) map[string]setter {
-	ignore := func(*Class, string) error { return nil }
 	return map[string]setter{
 		"autoplace":       setPlaceCount,
 		"placementcount":  setPlaceCount,
@@ -42,15 +41,15 @@ func parameterSetters(cfg Config) map[string]setter {
 		"clientlist":           listParam(func(c *Class, v []string) { c.Clients = v }),
 		"donotplacewithregex":  setDoNotPlaceWithRegex,
 		"disklessonremaining":  boolParam(func(c *Class, v bool) { c.Filter.DisklessOnRemaining = &v }),
-		"disklessstoragepool":  ignore, // the controller selects the node's diskless pool
+		"disklessstoragepool":  listParam(setDisklessPools),
 		"encryption":           boolParam(func(c *Class, v bool) { c.encrypted = v }),
 		"fsopts":               stringParam(func(c *Class, v string) { c.FSOpts = v }),
 		"mountopts":            stringParam(func(c *Class, v string) { c.MountOpts = v }),
 		"postmountxfsopts":     setXFSCommands,
 		"usepvcname":           boolParam(func(c *Class, v bool) { c.NameByClaim = v }),
-		"sizekib":              ignore, // the claim determines the size
+		"sizekib":              withoutEffect("sizeKiB", "the claim determines the size; remove it"),
 		"overprovision":        setOverProvision,
-		"nfsservicename":       ignore, // every shared volume has its own Service
+		"nfsservicename":       withoutEffect("nfsServiceName", "every shared volume has its own Service; remove it"),
 		"nfsconfigtemplate":    setNFSConfigTemplate,
 		"nfssquash":            setNFSSquash,
 		"nfsrecoveryvolumesize": func(c *Class, v string) error {
@@ -113,6 +112,13 @@ func setPlaceCount(c *Class, v string) error {
 	return nil
 }
 
+// setDisklessPools leaves out the default pool, so that naming it does not change the class's resource group.
+func setDisklessPools(c *Class, pools []string) {
+	if len(pools) > 1 || !strings.EqualFold(pools[0], "DfltDisklessStorPool") {
+		c.Filter.StoragePoolDisklessList = pools
+	}
+}
+
 func setXFSCommands(c *Class, v string) error {
 	c.XFSCommands = v
 	_, err := mount.XFSSettings(v)
@@ -148,10 +154,13 @@ func setLayerList(c *Class, v string) error {
 }
 
 func setPlacementPolicy(c *Class, v string) error {
-	switch strings.ToLower(v) {
+	c.policy = strings.ToLower(v)
+	switch c.policy {
+	case "followtopology":
+		c.FollowTopology = true
 	case "autoplace":
 		c.IgnoreTopology = true
-	case "autoplacetopology", "followtopology", "balanced", "manual", "": // valid
+	case "autoplacetopology", "balanced", "manual", "": // valid
 	default:
 		return fmt.Errorf("unknown policy %q; valid policies are AutoPlaceTopology, AutoPlace, FollowTopology, "+
 			"Balanced, Manual", v)

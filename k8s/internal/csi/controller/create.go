@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/serve"
 )
 
 // volumeSpec describes the volume that a CreateVolume request asks for.
@@ -47,6 +48,12 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if spec.class, err = s.withGroupSettings(ctx, spec.class); err != nil {
 		return nil, err
 	}
+	if err := checkChanges(spec.id, spec.changes, spec.isReplicated()); err != nil {
+		return nil, err
+	}
+	for _, problem := range spec.class.Ineffective(spec.fs) {
+		s.cfg.Log.Warn("storage class parameter has no effect", "volume", spec.id, "problem", problem)
+	}
 	release, err := s.busy.Acquire(spec.id)
 	if err != nil {
 		return nil, err
@@ -61,7 +68,24 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if len(r.GetMutableParameters()) > 0 {
+	out, err := s.finishVolume(ctx, spec, size, len(r.GetMutableParameters()) > 0)
+	return out, inProgress(err)
+}
+
+// inProgress marks the error of a request that has left a volume behind. After a final code, the provisioner would
+// forget the volume if its claim is deleted.
+func inProgress(err error) error {
+	if err == nil || serve.IsInProgress(status.Code(err)) {
+		return err
+	}
+	return status.Error(codes.Unavailable, status.Convert(err).Message())
+}
+
+// finishVolume applies the volume attributes class to a complete volume, and describes the volume. size is in KiB.
+func (s *Server) finishVolume(
+	ctx context.Context, spec volumeSpec, size int64, hasChanges bool,
+) (*csi.CreateVolumeResponse, error) {
+	if hasChanges {
 		rd, err := s.getDefinitionWithVolumes(ctx, spec.id)
 		if err == nil {
 			err = s.applyChanges(ctx, rd, spec.changes)
@@ -147,8 +171,7 @@ func (s *Server) ensureVolume(ctx context.Context, spec volumeSpec) (int64, erro
 		err = s.markComplete(ctx, spec)
 	}
 	if err != nil {
-		s.rollBack(ctx, spec, err)
-		return 0, err
+		return 0, s.rollBack(ctx, spec, err)
 	}
 	return size, nil
 }
@@ -191,24 +214,25 @@ func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
 	return nil
 }
 
-// rollBack deletes a volume whose creation has failed. The volume was never returned to Kubernetes, so it
-// holds no data. After a transient error the volume is kept, so that a retry can resume.
-func (s *Server) rollBack(ctx context.Context, spec volumeSpec, cause error) {
-	switch status.Code(cause) {
-	case codes.ResourceExhausted, codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.AlreadyExists:
-		// A retry cannot succeed.
-	default:
-		return
+// rollBack deletes a volume whose creation has failed with a final code, and returns the error to report. The volume
+// was never returned to Kubernetes, so it holds no data. After a transient error it is kept for the retry.
+func (s *Server) rollBack(ctx context.Context, spec volumeSpec, cause error) error {
+	if serve.IsInProgress(status.Code(cause)) {
+		return cause
 	}
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, spec.id)
-	if err != nil || rd.Props[propStarted] == "" || rd.Props[propCompleted] != "" {
-		return
+	switch {
+	case client.IsNotFound(err), err == nil && rd.Props[propStarted] == "":
+		return cause
+	case err != nil, rd.Props[propCompleted] != "":
+		return inProgress(cause)
 	}
 	if _, err := s.cfg.Client.ResourceDefinitions.Delete(ctx, spec.id); err != nil {
 		s.cfg.Log.Warn("failed to delete an incomplete volume", "volume", spec.id, "error", err)
-		return
+		return inProgress(cause)
 	}
 	s.deleteGroupIfUnused(ctx, rd.ResourceGroupName)
+	return cause
 }
 
 // defineInGroup creates or updates the resource group, and then calls define to create the resource

@@ -42,37 +42,48 @@ func (s *Server) ControllerModifyVolume(
 	return &csi.ControllerModifyVolumeResponse{}, nil
 }
 
+// applyChanges sends all changes in one request, because Kubernetes assumes that a rejected class has changed nothing.
 func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c class.Changes) error {
-	if m := propertyChanges(rd.Props, c.Props); len(m.OverrideProps)+len(m.DeleteProps) > 0 {
-		if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, rd.Name, m); err != nil {
-			return rpcError(err, "cannot change the settings of volume %s", rd.Name)
-		}
+	isReplicated := slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
+		return l.Type == v1.LayerTypeDrbd
+	})
+	if err := checkChanges(rd.Name, c, isReplicated); err != nil {
+		return err
+	}
+	m := propertyChanges(rd.Props, c.Props)
+	if c.Replicas > 0 {
+		m.ReplicaCount = new(int32(c.Replicas))
+	}
+	if len(m.OverrideProps)+len(m.DeleteProps)+c.Replicas == 0 {
+		return nil
+	}
+	if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, rd.Name, m); err != nil {
+		return rpcError(err, "cannot change the settings of volume %s", rd.Name)
 	}
 	if c.Replicas == 0 {
 		return nil
 	}
-	if c.Replicas > 1 && !slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
-		return l.Type == v1.LayerTypeDrbd
-	}) {
-		return status.Errorf(codes.InvalidArgument,
-			"volume attributes class: parameter autoPlace: volume %s is not replicated, "+
-				"so there can be only one replica", rd.Name)
-	}
-	return s.setReplicaCount(ctx, rd.Name, c.Replicas)
+	return s.checkNoSurplus(ctx, rd.Name, c.Replicas)
 }
 
-// setReplicaCount leaves the choice of the replicas to the controller. It fails while surplus replicas remain.
-func (s *Server) setReplicaCount(ctx context.Context, name string, count int) error {
-	change := v1.ResourceDefinitionModify{ReplicaCount: new(int32(count))}
-	if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, name, change); err != nil {
-		return rpcError(err, "cannot place %d replicas of volume %s", count, name)
+func checkChanges(name string, c class.Changes, isReplicated bool) error {
+	if c.Replicas > 1 && !isReplicated {
+		return status.Errorf(codes.InvalidArgument,
+			"volume attributes class: parameter autoPlace: volume %s is not replicated, "+
+				"so there can be only one replica", name)
 	}
+	return nil
+}
+
+// checkNoSurplus fails while a volume has too many replicas. The code is final, so that the claim can change to
+// another class if the controller has to keep them.
+func (s *Server) checkNoSurplus(ctx context.Context, name string, count int) error {
 	all, err := s.cfg.Client.Resources.List(ctx, name)
 	if err != nil {
 		return rpcError(err, "cannot list the replicas of volume %s", name)
 	}
 	if disks := len(slices.DeleteFunc(all, func(r v1.Resource) bool { return !topology.HasDisk(r) })); disks > count {
-		return status.Errorf(codes.Unavailable,
+		return status.Errorf(codes.FailedPrecondition,
 			"cannot reduce the %d replicas of volume %s yet; see 'holdfast explain resource %[2]s'", disks, name)
 	}
 	return nil

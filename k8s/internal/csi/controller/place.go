@@ -127,6 +127,11 @@ func (s *Server) place(ctx context.Context, spec volumeSpec, ns nodeList) error 
 			return err
 		}
 	}
+	if spec.class.FollowTopology && spec.isReplicated() {
+		if err := s.followTopology(ctx, spec, ns); err != nil {
+			return err
+		}
+	}
 	filter := &v1.AutoSelectFilter{}
 	wouldBeEmpty := spec.source != nil && !spec.isReplicated() // a second replica would not get the source's data
 	if !spec.class.SupportsRemoteAccess() || wouldBeEmpty {
@@ -162,17 +167,50 @@ func (s *Server) placeFirstReplica(ctx context.Context, spec volumeSpec, groups 
 	}
 	var lastErr error
 	for _, g := range groups {
-		_, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{
-			SelectFilter: &v1.AutoSelectFilter{NodeNameList: g, AdditionalPlaceCount: new(v1.FlexInt(1))}})
-		if err == nil {
-			return nil
-		}
-		lastErr = rpcError(err, "cannot place volume %s on one of the nodes %s", spec.id, strings.Join(g, ", "))
+		lastErr = s.addReplica(ctx, spec, g)
 		if status.Code(lastErr) != codes.ResourceExhausted {
 			return lastErr
 		}
 	}
 	return lastErr
+}
+
+// followTopology places one replica in each preferred topology, in order, until the volume has enough. It skips
+// topologies that have no room or that the constraints of the class exclude.
+func (s *Server) followTopology(ctx context.Context, spec volumeSpec, ns nodeList) error {
+	for _, t := range spec.topology.GetPreferred() {
+		have, err := s.cfg.Client.Resources.List(ctx, spec.id)
+		if err != nil {
+			return rpcError(err, "cannot list the replicas of volume %s", spec.id)
+		}
+		disks, requested := ns.diskfulTopology(have), access.Segments(t.GetSegments())
+		if len(disks) >= spec.replicaCount() {
+			break
+		}
+		var names []string
+		for _, n := range ns {
+			if requested.SubsetOf(n.segments) {
+				names = append(names, n.name)
+			}
+		}
+		if len(names) == 0 || slices.ContainsFunc(disks, requested.SubsetOf) {
+			continue
+		}
+		if err := s.addReplica(ctx, spec, names); err != nil && status.Code(err) != codes.ResourceExhausted {
+			return err
+		}
+	}
+	return nil
+}
+
+// addReplica places one more replica on one of the nodes.
+func (s *Server) addReplica(ctx context.Context, spec volumeSpec, nodes []string) error {
+	_, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{
+		SelectFilter: &v1.AutoSelectFilter{NodeNameList: nodes, AdditionalPlaceCount: new(v1.FlexInt(1))}})
+	if err != nil {
+		return rpcError(err, "cannot place volume %s on one of the nodes %s", spec.id, strings.Join(nodes, ", "))
+	}
+	return nil
 }
 
 // placeManually creates replicas on the nodes that the class lists.

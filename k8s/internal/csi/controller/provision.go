@@ -274,14 +274,11 @@ func (s *Server) ensureSize(ctx context.Context, spec volumeSpec) (int64, error)
 	if err != nil {
 		return 0, rpcError(err, "cannot get volume %s", spec.id)
 	}
-	if vd.SizeKiB >= spec.sizeKiB {
+	if spec.source == nil && vd.SizeKiB >= spec.sizeKiB {
 		return vd.SizeKiB, nil
 	}
-	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number,
-		v1.VolumeDefinitionModify{SizeKiB: &spec.sizeKiB}); err != nil {
-		return 0, rpcError(err, "cannot grow volume %s", spec.id)
-	}
-	return spec.sizeKiB, nil
+	size := max(vd.SizeKiB, spec.sizeKiB)
+	return size, s.grow(ctx, spec.id, spec.number, size)
 }
 
 // replicaCount returns the number of diskful replicas that the class specifies, or 1 if it leaves the number

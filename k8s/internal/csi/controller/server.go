@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 
@@ -89,8 +90,8 @@ func (s *Server) ControllerGetCapabilities(
 	return out, nil
 }
 
-// rpcError converts an error from the storage controller to a gRPC error with the code that Kubernetes acts
-// on. The formatted message is put before the cause. An error that already has a gRPC status is returned
+// rpcError converts an error from the storage controller to a gRPC error with the code for its cause.
+// The formatted message is put before the cause. An error that already has a gRPC status is returned
 // unchanged.
 func rpcError(err error, format string, args ...any) error {
 	if _, ok := status.FromError(err); ok {
@@ -122,6 +123,11 @@ func rpcCode(e *client.APIError) codes.Code {
 		return codes.ResourceExhausted
 	case e.Has(v1.FailInvalidProp), e.Has(v1.FailInvalidResourceGroupName), e.Has(v1.FailInvalidLayerStack):
 		return codes.InvalidArgument
+	case e.Has(v1.FailInvalidVolumeSize):
+		return codes.OutOfRange
+	case e.Status == http.StatusBadGateway, e.Status == http.StatusServiceUnavailable,
+		e.Status == http.StatusGatewayTimeout: // as during a failover, in which the request may have been committed
+		return codes.Unavailable
 	case e.IsNotFound():
 		return codes.NotFound
 	case e.Has(v1.FailInUse):

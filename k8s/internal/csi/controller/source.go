@@ -29,6 +29,9 @@ func (s *Server) withGroupSettings(ctx context.Context, c class.Class) (class.Cl
 	if len(c.Filter.StoragePoolList) == 0 {
 		c.Filter.StoragePoolList = g.SelectFilter.StoragePoolList
 	}
+	if c.FollowTopology && c.Filter.PlaceCount == nil {
+		c.Filter.PlaceCount = g.SelectFilter.PlaceCount
+	}
 	if len(c.Filter.LayerStack) == 0 && len(g.SelectFilter.LayerStack) > 0 {
 		c.Layers = nil
 		for _, layer := range g.SelectFilter.LayerStack {

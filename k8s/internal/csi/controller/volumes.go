@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
@@ -156,15 +157,37 @@ func (s *Server) ControllerExpandVolume(
 	if err != nil {
 		return nil, err
 	}
-	if size > vd.SizeKiB {
-		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, rd.Name, numberOf(vd),
-			v1.VolumeDefinitionModify{SizeKiB: &size}); err != nil {
-			return nil, rpcError(err, "cannot grow volume %s", rd.Name)
-		}
+	size = max(size, vd.SizeKiB)
+	if err := s.grow(ctx, rd.Name, numberOf(vd), size); err != nil {
+		return nil, err
 	}
 	return &csi.ControllerExpandVolumeResponse{
-		CapacityBytes: max(size, vd.SizeKiB) * 1024,
+		CapacityBytes: size * 1024,
 		NodeExpansionRequired: r.GetVolumeCapability().GetBlock() == nil && vd.Props[propFS] != "" &&
 			!isShared(r.GetVolumeCapability()),
 	}, nil
+}
+
+// grow waits until the replicas of a volume have a size. It is needed even if the volume definition already has
+// that size, because an earlier request may have failed on a node.
+func (s *Server) grow(ctx context.Context, resource string, number int32, sizeKiB int64) error {
+	change := v1.VolumeDefinitionModify{SizeKiB: &sizeKiB}
+	reply, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, resource, number, change)
+	if err != nil {
+		return rpcError(err, "cannot grow volume %s", resource)
+	}
+	disks, err := s.listDiskful(ctx, resource)
+	if err != nil {
+		return err
+	}
+	pools := replicaPools(disks)
+	for _, rc := range reply.RCs {
+		// The controller only warns that it has saved the change for an offline node.
+		isDeferred := rc.RetCode.IsWarning() && rc.RetCode.Number() == v1.WarnNotConnected.Number()
+		if node := rc.ObjRefs["Node"]; isDeferred && pools[strings.ToLower(node)] != nil {
+			return status.Errorf(codes.Unavailable, "volume %s grows when the satellite of node %s is online again. %s",
+				resource, node, rc.Correction)
+		}
+	}
+	return nil
 }

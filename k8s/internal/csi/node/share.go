@@ -63,7 +63,8 @@ func (s *Server) publishServer(
 		targets, err := s.cfg.Mounter.Targets(m.Device)
 		if err == nil && !slices.Contains(targets, m.Target) {
 			if len(targets) > 0 {
-				return nil, status.Errorf(codes.FailedPrecondition,
+				// The state volume may be mounted already, and after a final code the kubelet would not unmount it.
+				return nil, status.Errorf(codes.Unavailable,
 					"volume %s is still mounted at %s and allows only one NFS server at a time", resource, targets[0])
 			}
 			err = s.cfg.Mounter.Mount(ctx, m)

@@ -114,8 +114,9 @@ func (s *Server) ensureStaged(ctx context.Context, id string, m mount.Request) e
 	// The kernel keeps the failed file system until its last mount is gone. Unmounting a pod's path would not
 	// release the mounts of its containers, and a restarted container would write to the node's root disk.
 	if pods := slices.DeleteFunc(targets, func(t string) bool { return t == m.Target }); len(pods) > 0 {
-		return status.Errorf(codes.Unavailable, "volume %s: %s, and cannot be mounted again while it is mounted at %s; "+
-			"delete the pods that still use it", id, failure, strings.Join(pods, ", "))
+		return status.Errorf(codes.Unavailable,
+			"volume %s: %s, and cannot be mounted again while it is mounted at %s; "+
+				"delete the pods that still use it", id, failure, strings.Join(pods, ", "))
 	}
 	if err = s.cfg.Mounter.Unmount(ctx, m.Target); err == nil {
 		err = s.cfg.Mounter.Mount(ctx, m)

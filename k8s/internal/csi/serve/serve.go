@@ -81,7 +81,7 @@ func Listen(ctx context.Context, endpoint string) (net.Listener, error) {
 
 // Run serves gRPC requests on l until ctx is done.
 func Run(ctx context.Context, l net.Listener, log *slog.Logger, register func(*grpc.Server)) error {
-	srv := grpc.NewServer(grpc.UnaryInterceptor(loggingInterceptor(log)))
+	srv := grpc.NewServer(grpc.ChainUnaryInterceptor(loggingInterceptor(log), codeInterceptor))
 	register(srv)
 	defer context.AfterFunc(ctx, srv.GracefulStop)()
 	if err := srv.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
