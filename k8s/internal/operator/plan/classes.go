@@ -41,17 +41,24 @@ func checkClass(parameters map[string]string, nodes []api.Node, pools []api.Stor
 	if err := class.CheckFileSystem(parameters[class.FileSystemKey]); err != nil {
 		return err
 	}
-	names := c.Filter.StoragePoolList
-	isNamedByClass := func(p api.StoragePool) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.StoragePoolName) })
+	if names := c.Filter.StoragePoolDisklessList; isPoolMissing(names, pools) {
+		return fmt.Errorf("parameter disklessStoragePool: no node has the pool %s; remove the parameter, "+
+			"or create the pool with 'linstor storage-pool create diskless'", strings.Join(names, " or "))
 	}
-	if len(names) > 0 && !slices.ContainsFunc(pools, isNamedByClass) {
+	if names := c.Filter.StoragePoolList; isPoolMissing(names, pools) {
 		return fmt.Errorf("parameter storagePool: no node has the pool %s; "+
 			"correct the name or define the pool in a LinstorSatelliteConfiguration; if it is already defined, "+
 			"check the condition Configured of the LinstorSatellites",
 			strings.Join(names, " or "))
 	}
 	return checkLayerSupport(c, nodes)
+}
+
+// isPoolMissing reports whether a class names pools, none of which exists.
+func isPoolMissing(names []string, pools []api.StoragePool) bool {
+	return len(names) > 0 && !slices.ContainsFunc(pools, func(p api.StoragePool) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.StoragePoolName) })
+	})
 }
 
 // checkLayerSupport returns an error if fewer nodes support the layers of a class than it needs replicas.

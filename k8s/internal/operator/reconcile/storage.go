@@ -123,7 +123,7 @@ func (r *Cluster) applySettings(ctx context.Context, s *storage.Client, c *v1.Li
 		r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
 }
 
-// checkClasses sets the condition that reports storage classes with invalid parameters or pools.
+// checkClasses sets the conditions that report unusable storage classes, and settings without effect.
 func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
 	classes := &storagev1.StorageClassList{}
 	if err := r.List(ctx, classes); err != nil {
@@ -135,6 +135,8 @@ func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.Lin
 	}
 	setCondition(&c.Status.Conditions, c.Generation, "StorageClassesUsable",
 		plan.CheckStorageClasses(classes.Items, nodes, pools), "")
+	setCondition(&c.Status.Conditions, c.Generation, "SettingsEffective",
+		plan.CheckSettingsEffective(&c.Spec, classes.Items), "")
 	return nil
 }
 
