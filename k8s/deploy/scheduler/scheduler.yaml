@@ -35,8 +35,10 @@ spec:
       containers:
       - name: extender
         image: holdfast-scheduler:dev
-        args: [--bearer-token=/etc/linstor/token]
+        args: [--bearer-token=/etc/linstor/token, --admission-namespace=$(POD_NAMESPACE)]
         env:
+        - name: POD_NAMESPACE
+          valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: LS_CONTROLLERS
           value: http://linstor-controller:3370
         - name: GOMEMLIMIT
@@ -55,6 +57,10 @@ spec:
       - name: kube-scheduler
         image: registry.k8s.io/kube-scheduler
         command: [kube-scheduler, --config=/etc/kubernetes/scheduler.yaml]
+        # The webhook is reachable only while this container can schedule the pods that it assigns.
+        readinessProbe:
+          httpGet: {path: /healthz, port: 10259, scheme: HTTPS}
+          periodSeconds: 5
         livenessProbe:
           httpGet: {path: /healthz, port: 10259, scheme: HTTPS}
           periodSeconds: 30
