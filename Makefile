@@ -82,6 +82,7 @@ kubernetes: require-go ## build the static binaries for Kubernetes into bin/
 
 generate: ## regenerate the Kubernetes CRDs after a change in k8s/api
 	cd k8s && GOWORK=off $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.22.0 object paths=./api/... crd paths=./api/... output:crd:dir=deploy/crds
+	cd k8s && $(GO) test ./deploy -run TestClusterChartSchema -update
 
 coverage: ## report test coverage per top-level directory
 	@test/coverage.sh

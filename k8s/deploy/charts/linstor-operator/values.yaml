@@ -13,3 +13,9 @@ imagePullSecrets: []
 replicaCount: 1
 nodeSelector: {}
 tolerations: []
+affinity: {}
+resources: {}
+podLabels: {}
+podAnnotations: {}
+podSecurityContext: {}
+priorityClassName: ""

@@ -1,17 +1,33 @@
-# Only these values have an effect. The values for etcd, stork, images and the number of HA controllers are obsolete.
+# The values of version 1 of LINSTOR's operator. values.schema.json lists all of them. Those that Holdfast cannot
+# apply are in unsupported.yaml; they are rejected, or reported in the notes of the release.
 operator:
+  # Also: replicas, affinity, tolerations, resources, customLabels, customAnnotations, podsecuritycontext.
   controller:
+    # Also: replicas, affinity, tolerations, resources, additionalEnv, sidecars, extraVolumes, customLabels,
+    # customAnnotations.
     enabled: true
     luksSecret: ""
     additionalProperties: {}
   satelliteSet:
+    # Also: resources, additionalEnv, sidecars, extraVolumes, customLabels, customAnnotations.
+    # The affinity and the tolerations select the storage nodes, for all components that run on every node.
+    affinity: {}
+    tolerations: []
     kernelModuleInjectionMode: ""
     kernelModuleInjectionImage: ""
     storagePools: {} # lvmPools, lvmThinPools, zfsPools
 controllerEndpoint: ""
+priorityClassName: ""
+# The name of an existing pull secret.
+drbdRepoCred: ""
 csi:
+  # Also: resources, customLabels, customAnnotations, and nodeAffinity, nodeTolerations, nodeSidecars and
+  # nodeExtraVolumes, with their counterparts for the controller.
+  enabled: true
   controllerReplicas: 1
+  kubeletPath: /var/lib/kubelet
 haController:
+  # Also: affinity, tolerations, resources, customLabels, customAnnotations.
   enabled: true
 # Values of the chart linstor-operator, such as image.registry.
 linstor-operator: {}

@@ -1,4 +1,6 @@
 {{- /* package.sh copies the manifests of deploy/operator into files/, so that they have a single source. */}}
+{{- /* The chart linstor includes this template itself, with its own values and without .Template. */}}
+{{- if not (hasSuffix "linstor/charts/linstor-operator/templates" ((.Template).BasePath | default "")) }}
 {{- $secrets := .Values.imagePullSecrets }}
 {{- with .Values.imageCredentials }}
 {{- if .username }}
@@ -11,6 +13,8 @@ metadata: {name: drbdio-pull-secret, namespace: {{ quote $.Release.Namespace }}}
 type: kubernetes.io/dockerconfigjson
 data:
   .dockerconfigjson: {{ dict "auths" (dict $host $login) | toJson | b64enc }}
+{{- else if or .password .registry }}
+{{- fail "imageCredentials.username is missing; specify it, or remove imageCredentials.password and imageCredentials.registry" }}
 {{- end }}
 {{- end }}
 {{- range $path, $_ := .Files.Glob "files/*.yaml" }}
@@ -28,10 +32,17 @@ data:
 {{- $_ := set $pod "imagePullSecrets" $secrets }}
 {{- $_ := set $pod "nodeSelector" $.Values.nodeSelector }}
 {{- $_ := set $pod "tolerations" (concat $pod.tolerations $.Values.tolerations) }}
+{{- range $field, $value := dict "affinity" $.Values.affinity "securityContext" $.Values.podSecurityContext "priorityClassName" $.Values.priorityClassName }}
+{{- if $value }}{{ $_ := set $pod $field $value }}{{ end }}
+{{- end }}
+{{- with $.Values.resources }}{{ $_ := set (first $pod.containers) "resources" . }}{{ end }}
+{{- $_ := merge $object.spec.template.metadata.labels ($.Values.podLabels | default dict) }}
+{{- with $.Values.podAnnotations }}{{ $_ := set $object.spec.template.metadata "annotations" . }}{{ end }}
 {{- $image := printf "%s/holdfast-operator:%v" (trimSuffix "/" $.Values.image.registry) ($.Values.image.tag | default $.Chart.AppVersion) }}
 {{- $_ := set (first $pod.containers) "image" (trimPrefix "/" $image) }}
 {{- end }}
 ---
 {{ toYaml $object }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,23 +1,55 @@
 {{- $controller := .Values.operator.controller }}
 {{- $satellites := .Values.operator.satelliteSet }}
-{{- if or $controller.dbConnectionURL $controller.sslSecret $satellites.sslSecret .Values.linstorHttpsControllerSecret (ne (.Values.linstorHttpsMethod | default "manual") "manual") (ne ($satellites.automaticStorageType | default "None") "None") }}
-{{- fail "dbConnectionURL, sslSecret, linstorHttps* and automaticStorageType are not converted; install the charts linstor-operator and linbit-sds, and set controller.podTemplate, internalTLS, apiTLS and storagePools there" }}
+{{- $csi := .Values.csi }}
+{{- with include "linstor.rejected" . }}
+{{- fail (print "these values cannot be used:" .) }}
 {{- end }}
 {{- if and .Release.IsUpgrade (not (lookup "apps/v1" "Deployment" .Release.Namespace "piraeus-operator-controller-manager")) }}
 {{- fail "this release belongs to LINSTOR, and an upgrade would remove its database; follow docs/howto/kubernetes-migration.md" }}
 {{- end }}
 apiVersion: piraeus.io/v1
 kind: LinstorCluster
-metadata: {name: {{ quote .Release.Name }}}
+metadata:
+  name: {{ quote .Release.Name }}
+  {{- with include "linstor.unsupported" (dict "root" . "kind" "note") }}
+  annotations: {holdfast.storage/values-without-effect: {{ trim . | quote }}}
+  {{- end }}
 spec:
   {{- if not $controller.enabled }}
   externalController: {url: {{ required "controllerEndpoint is missing; specify it, or enable operator.controller" .Values.controllerEndpoint | quote }}}
+  {{- else }}
+  controller:
+    {{- with $controller.replicas }}
+    replicas: {{ . }}
+    {{- end }}
+    {{- /* Scripts find the controller's pod by this label. */}}
+    {{- $labels := dict "app.kubernetes.io/instance" (print .Release.Name "-cs") }}
+    podTemplate: {{ include "linstor.pod" (dict "root" . "container" "linstor-controller" "values" $controller "labels" $labels) }}
   {{- end }}
   linstorPassphraseSecret: {{ quote $controller.luksSecret }}
-  # Scripts find the controller's pod by this label.
-  controller: {podTemplate: {metadata: {labels: {app.kubernetes.io/instance: "{{ .Release.Name }}-cs"}}}}
-  csiController: {replicas: {{ .Values.csi.replicas | default .Values.csi.controllerReplicas }}}
-  highAvailabilityController: {enabled: {{ .Values.haController.enabled }}}
+  {{- with (($satellites.affinity).nodeAffinity).requiredDuringSchedulingIgnoredDuringExecution }}
+  nodeAffinity: {{ toJson . }}
+  {{- end }}
+  tolerations: {{ $satellites.tolerations | default list | toJson }}
+  csiController:
+    enabled: {{ $csi.enabled }}
+    replicas: {{ $csi.replicas | default $csi.controllerReplicas }}
+    podTemplate: {{ include "linstor.csiControllerPod" . }}
+  csiNode:
+    enabled: {{ $csi.enabled }}
+    podTemplate: {{ include "linstor.csiNodePod" . }}
+  nfsServer: {enabled: {{ $csi.enabled }}}
+  highAvailabilityController:
+    enabled: {{ .Values.haController.enabled }}
+    podTemplate: {{ include "linstor.pod" (dict "root" . "container" "ha-controller" "values" .Values.haController) }}
+  {{- with .Values.priorityClassName }}
+  affinityController: {podTemplate: {spec: {priorityClassName: {{ quote . }}}}}
+  {{- end }}
+  {{- $patches := include "linstor.tolerate" (dict "kind" "Deployment" "name" "linstor-controller" "tolerations" $controller.tolerations) }}
+  {{- $patches = include "linstor.tolerate" (dict "kind" "Deployment" "name" "linstor-csi-controller" "tolerations" $csi.controllerTolerations) | print $patches }}
+  {{- $patches = include "linstor.tolerate" (dict "kind" "DaemonSet" "name" "linstor-csi-node" "tolerations" $csi.nodeTolerations) | print $patches }}
+  {{- $patches = include "linstor.tolerate" (dict "kind" "DaemonSet" "name" "ha-controller" "tolerations" .Values.haController.tolerations) | print $patches }}
+  patches: {{ $patches | default "[]" }}
   {{- with $controller.additionalProperties }}
   properties:
   {{- range $name, $value := . }}
@@ -33,10 +65,8 @@ spec:
 {{- $_ := set $pool "lvmPool" (pick . "volumeGroup") }}
 {{- else if eq $kind "lvmThinPools" }}
 {{- $_ := set $pool "lvmThinPool" (merge (pick . "volumeGroup") (dict "thinPool" .thinVolume)) }}
-{{- else if eq $kind "zfsPools" }}
-{{- $_ := set $pool (ternary "zfsPool" "zfsThinPool" (not .thin)) (pick . "zPool") }}
 {{- else }}
-{{- fail (printf "operator.satelliteSet.storagePools.%s is unknown; use lvmPools, lvmThinPools or zfsPools" $kind) }}
+{{- $_ := set $pool (ternary "zfsPool" "zfsThinPool" (not .thin)) (pick . "zPool") }}
 {{- end }}
 {{- with .devicePaths }}
 {{- $_ := set $pool "source" (dict "hostDevices" .) }}
@@ -49,12 +79,4 @@ kind: LinstorSatelliteConfiguration
 metadata: {name: {{ quote .Release.Name }}}
 spec:
   storagePools: {{ toJson $pools }}
-  podTemplate:
-    spec:
-      initContainers:
-      - name: drbd-module-loader
-        {{- with $satellites.kernelModuleInjectionImage }}
-        image: {{ quote . }}
-        {{- end }}
-        env:
-        - {name: LB_HOW, value: {{ $satellites.kernelModuleInjectionMode | default "ShippedModules" | replace "None" "DepsOnly" | snakecase | quote }}}
+  podTemplate: {{ include "linstor.satellitePod" . }}

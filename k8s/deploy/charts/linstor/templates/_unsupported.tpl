@@ -1,0 +1,40 @@
+{{- /* linstor.unsupported lists the values that match a rule of unsupported.yaml with the given kind, one per line. */}}
+{{- define "linstor.unsupported" }}
+{{- range $rule := .root.Files.Get "unsupported.yaml" | fromYamlArray }}
+{{- if hasKey $rule $.kind }}
+{{- range $key := $rule.keys }}
+{{- $value := $.root.Values }}
+{{- range splitList "." $key }}
+{{- $value = index ($value | default dict) . }}
+{{- end }}
+{{- $accepted := empty $value }}
+{{- if and (hasKey $rule "accept") (not (kindIs "invalid" $value)) }}
+{{- $accepted = has (toString $value) (toStrings $rule.accept) }}
+{{- end }}
+{{- if not $accepted }}
+{{ $key }}: {{ get $rule $.kind }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* linstor.rejected lists all values that cannot work, so that they can be corrected at once. */}}
+{{- define "linstor.rejected" }}
+{{- include "linstor.unsupported" (dict "root" . "kind" "reject") }}
+{{- if and .Values.controllerEndpoint .Values.operator.controller.enabled }}
+controllerEndpoint: the cluster has its own controller; remove it, or set operator.controller.enabled to false
+{{- end }}
+{{- if and .Values.csi.replicas (not (has (int .Values.csi.controllerReplicas) (list 1 (int .Values.csi.replicas)))) }}
+csi.replicas: it contradicts csi.controllerReplicas; remove either
+{{- end }}
+{{- range $kind, $pools := .Values.operator.satelliteSet.storagePools }}
+{{- range $pool := $pools }}
+{{- range list "raidLevel" "vdo" "vdoLogicalSizeKib" "vdoSlabSizeKib" }}
+{{- if get $pool . }}
+operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].{{ . }}: Holdfast does not create RAID or VDO pools; create the pool on the nodes yourself, and remove this value and devicePaths
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
