@@ -34,6 +34,11 @@ type Backup struct {
 	// distinguish resources with the same name, and are empty if the backup has not recorded them.
 	OriginUUID  string `json:"origin_uuid,omitempty"`
 	OriginGroup string `json:"origin_group,omitempty"`
+	// OriginClaim is the Kubernetes claim of the resource, as NAMESPACE/NAME.
+	OriginClaim string `json:"origin_claim,omitempty"`
+	// Released means that the backup is deleted as soon as nothing needs it. KeptFor says what still does.
+	Released bool     `json:"released,omitempty"`
+	KeptFor  []string `json:"kept_for,omitempty"`
 	// Unreplicated is set if the resource had no DRBD layer. The backup then contains only the data of
 	// OriginNode.
 	Unreplicated bool `json:"unreplicated,omitempty"`

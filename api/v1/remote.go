@@ -26,11 +26,17 @@ type S3Remote struct {
 	CACertificate *string `json:"ca_certificate,omitempty"`
 	RemoteLimits
 	S3Options
-	// EncryptionKey holds age identities, one per line. The first encrypts new backups. The others, and the keys
-	// that the remote already has, only decrypt. It is never displayed.
+	// EncryptionKey holds one key per line: an age identity, or 64 random hexadecimal digits. The first encrypts new
+	// backups. The others, and the keys that the remote already has, only decrypt. It is never displayed.
 	EncryptionKey string `json:"encryption_key,omitempty"`
 	// ForgetOldKeys removes the keys that EncryptionKey does not contain.
 	ForgetOldKeys bool `json:"forget_old_keys,omitempty"`
+	// AllowUnencrypted lets a remote without a key write backups although the bucket has encrypted backups under
+	// the same prefix. Nil leaves the setting unchanged.
+	AllowUnencrypted *bool `json:"allow_unencrypted,omitempty"`
+	// Managed means that a driver keeps the settings, and creates the remote again if it is missing. A provisioner
+	// may then set the prefix, rotate the key and extend the lock. It can be set only at creation.
+	Managed bool `json:"managed,omitempty"`
 	// KeyIDs identifies the encryption keys, the current key first. It appears only in responses.
 	KeyIDs []string `json:"key_ids,omitempty"`
 	// Capabilities appears only in responses.
@@ -47,6 +53,8 @@ func (r *S3Remote) Features() (out []string) {
 	addOption := func(label string, value *string) { add(value != nil, label+*cmp.Or(value, new(""))) }
 	addOption("prefix ", r.Prefix)
 	add(len(r.KeyIDs) > 0, "encrypted")
+	add(r.AllowUnencrypted != nil, "unencrypted backups allowed")
+	add(r.Managed, "managed by a driver")
 	add(r.LockDays != nil, fmt.Sprintf("%d-day lock", *cmp.Or(r.LockDays, new(int32))))
 	addOption("", r.Access)
 	addOption("as of ", r.AsOf)

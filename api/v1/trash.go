@@ -7,6 +7,10 @@ type TrashEntry struct {
 	ResourceGroup string `json:"resource_group"`
 	// ResourceUUID is the UUID of the deleted resource definition.
 	ResourceUUID string `json:"resource_uuid"`
+	// Claim is the Kubernetes claim of the resource, as NAMESPACE/NAME.
+	Claim string `json:"claim,omitempty"`
+	// AuxProps holds the properties of the resource definition that start with "Aux/".
+	AuxProps map[string]string `json:"aux_props,omitempty"`
 	// Deleted and Expires are Unix times in milliseconds. An entry is purged earlier if its space is needed.
 	Deleted int64 `json:"deleted"`
 	Expires int64 `json:"expires"`

@@ -154,6 +154,24 @@ func TestTokensHaveRoles(t *testing.T) {
 	})
 }
 
+func TestProvisionerOnlyStrengthensManagedRemotes(t *testing.T) {
+	runWithTokenAuth(t, func(_ *env, sendAs func(token, method, path, body string) response, rootToken string) {
+		sendAs(rootToken, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).wantStatus(201)
+		token := sendAs(rootToken, "POST", "/v1/controller/auth/token", `{"description":"p","role":"provisioner"}`).
+			firstEntry().ObjRefs["token"]
+		first, second := strings.Repeat("1", 64), strings.Repeat("2", 64)
+		create := `{"remote_name":"far","endpoint":"http://s3","bucket":"b","region":"r","access_key":"a",` +
+			`"secret_key":"s","prefix":"p","encryption_key":"` + first + `"`
+		sendAs(token, "POST", "/v1/remotes/s3", create+`}`).wantStatus(403)
+		sendAs(token, "POST", "/v1/remotes/s3", create+`,"managed":true}`).wantStatus(200)
+		for _, body := range []string{`{"encryption_key":"` + second + `"}`, `{"prefix":"q"}`, `{"bucket":"c"}`,
+			`{"credential_chain":true}`, `{"access":"read-only"}`} {
+			sendAs(token, "PUT", "/v1/remotes/s3/far", body).wantStatus(403)
+		}
+		sendAs(token, "PUT", "/v1/remotes/s3/far", `{"encryption_key":"`+second+`\n`+first+`"}`).wantStatus(200)
+	})
+}
+
 func TestTokenRevocation(t *testing.T) {
 	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
 		createToken := func(body string) (text, path string) {

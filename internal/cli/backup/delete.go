@@ -19,6 +19,7 @@ func remove() *cli.Command {
 	return &cli.Command{Name: "delete", Aliases: []string{"d"}, Short: "Deletes backups.", Sub: []*cli.Command{
 		deleteCommand("id", "", "Deletes a backup by ID, or all backups with an ID prefix.", func(s *args.Spec) {
 			s.Flag("--prefix", "treat the ID as a prefix")
+			s.Flag("--when-unused", "delete the backup as soon as no incremental, transfer or lock needs it")
 			declareCascadeOptions(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("id", "ID of the backup")
@@ -27,7 +28,8 @@ func remove() *cli.Command {
 			if c.Args.Bool("prefix") {
 				key = "id_prefix"
 			}
-			return queryParams(c, map[string]string{"id": key}, commonFlags)
+			return queryParams(c, map[string]string{"id": key},
+				commonFlagsWith(map[string]string{"when-unused": "when_unused"}))
 		}),
 		deleteCommand("filter", "f", "Deletes the backups that match a filter.", func(s *args.Spec) {
 			s.Opt("-t,--time", "only backups up to this time (yyyyMMdd_HHmmss)")

@@ -60,12 +60,19 @@ func show(c *cli.Call, l v1.BackupList) error {
 	if c.Args.Bool("details") {
 		t.Columns("Consistency", "Key", "Locked_until", "Resource_UUID", "Resource_group")
 	}
+	showClaims := c.Args.Bool("details") &&
+		slices.ContainsFunc(slices.Collect(maps.Values(l.Linstor)), func(b v1.Backup) bool { return b.OriginClaim != "" })
+	if showClaims {
+		t.Columns("Claim")
+	}
 	for _, key := range slices.Sorted(maps.Keys(l.Linstor)) {
 		b := l.Linstor[key]
 		st := table.Colored("Not restorable", table.Red)
 		switch {
 		case b.Shipping:
 			st = table.Colored("Shipping"+formatProgress(b.Progress), table.Yellow)
+		case b.Released:
+			st = table.Colored("Released, kept: "+cmp.Or(strings.Join(b.KeptFor, ", "), "being deleted"), table.Yellow)
 		case b.Restorable && b.Suspect:
 			st = table.Colored("Suspect: "+b.FailMessages, table.Yellow)
 		case b.Restorable && b.FailMessages != "":
@@ -85,6 +92,9 @@ func show(c *cli.Call, l v1.BackupList) error {
 			cells = append(cells, table.Text(cmp.Or(string(b.Consistency), "unknown")),
 				table.Text(fmt.Sprintf("%.12s", b.KeyID)), table.Text(cli.FormatDate(b.LockedUntil)),
 				table.Text(b.OriginUUID), table.Text(b.OriginGroup))
+		}
+		if showClaims {
+			cells = append(cells, table.Text(b.OriginClaim))
 		}
 		t.Row(cells...)
 	}

@@ -22,6 +22,8 @@ func s3Options(s *args.Spec) {
 	s.Opt("--server-side-encryption", "AES256, aws:kms or aws:kms:KEY")
 	s.Flag("--credential-chain", "use each host's own AWS credentials, such as an instance role, instead of keys")
 	s.Opt("--encryption-key-file", "encrypt new backups with the first key in this file; see 'remote generate-key'")
+	s.Opt("--allow-unencrypted", "without a key, write backups although the bucket has encrypted backups").
+		Choose("yes", "no")
 	s.Opt("--lock-days", "make each backup and its chain undeletable for this many days; needs object lock").Int().
 		Range(0, math.MaxInt32)
 	s.Opt("--access-mode", "write-only never deletes, and read-only only restores").
@@ -45,6 +47,9 @@ func s3FromArgs(c *cli.Call, secret string) (v1.S3Remote, error) {
 		LockDays: c.Args.Int32("lock-days")}
 	if c.Args.Bool("credential-chain") {
 		r.CredentialChain = new(true)
+	}
+	if allow := given("allow-unencrypted"); allow != nil {
+		r.AllowUnencrypted = new(*allow == "yes")
 	}
 	if file := given("encryption-key-file"); file != nil {
 		key, err := os.ReadFile(*file)

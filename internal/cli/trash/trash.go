@@ -3,6 +3,8 @@ package trash
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -33,12 +35,20 @@ func list() *cli.Command {
 
 func showTable(c *cli.Call, all []v1.TrashEntry) error {
 	t := c.Table().Columns("ID", "Resource", "ResourceGroup", "Size", "Used", "Nodes", "Deleted", "Expires")
+	hasClaims := slices.ContainsFunc(all, func(e v1.TrashEntry) bool { return e.Claim != "" })
+	if hasClaims {
+		t.Columns("Namespace", "Claim")
+	}
 	for _, e := range all {
 		for _, node := range e.PendingNodes {
 			e.Nodes = append(e.Nodes, node+" (pending)")
 		}
-		t.TextRow(e.ID, e.ResourceName, e.ResourceGroup, cli.FormatSize(e.SizeKiB), cli.FormatSize(e.UsedKiB),
-			strings.Join(e.Nodes, ", "), cli.FormatDate(e.Deleted), cli.FormatDate(e.Expires))
+		row := []string{e.ID, e.ResourceName, e.ResourceGroup, cli.FormatSize(e.SizeKiB), cli.FormatSize(e.UsedKiB),
+			strings.Join(e.Nodes, ", "), cli.FormatDate(e.Deleted), cli.FormatDate(e.Expires)}
+		if namespace, claim, _ := strings.Cut(e.Claim, "/"); hasClaims {
+			row = append(row, namespace, claim)
+		}
+		t.TextRow(row...)
 	}
 	return t.Render(c.Env.Out)
 }
@@ -65,11 +75,21 @@ func restore() *cli.Command {
 func purge() *cli.Command {
 	return &cli.Command{
 		Name: "purge", Short: "Destroys the data of a deleted resource. This cannot be undone.",
-		Args: func(s *args.Spec) { cli.DeclareYes(s); s.Pos("entry", entryHelp) },
+		Args: func(s *args.Spec) {
+			cli.DeclareYes(s)
+			s.Flag("--all", "purge all entries")
+			s.Pos("entry", entryHelp).Optional()
+		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
+			}
+			if c.Args.Bool("all") == (c.Args.Str("entry") != "") {
+				return cli.Usagef("Error: Specify either an entry or --all.")
+			}
+			if c.Args.Bool("all") {
+				return purgeAll(ctx, c, api)
 			}
 			if err := c.Confirm(ctx, "This destroys the data of '"+c.Args.Str("entry")+"' for good."); err != nil {
 				return err
@@ -77,4 +97,21 @@ func purge() *cli.Command {
 			return c.ShowChange(api.Trash.Purge(ctx, c.Args.Str("entry"), c.Opts()...))
 		},
 	}
+}
+
+func purgeAll(ctx context.Context, c *cli.Call, api *client.Client) error {
+	all, err := api.Trash.List(ctx)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	question := fmt.Sprintf("This destroys the data of %d deleted resources for good.", len(all))
+	if err := c.Confirm(ctx, question); err != nil {
+		return err
+	}
+	for _, e := range all {
+		if err := c.ShowChange(api.Trash.Purge(ctx, e.ID, c.Opts()...)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

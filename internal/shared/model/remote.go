@@ -57,6 +57,10 @@ type Remote struct {
 	// EncryptionKey holds the keys for backups, encrypted with the master key. Recipients lists their public keys.
 	EncryptionKey string   `json:",omitempty"`
 	Recipients    []string `json:",omitempty"`
+	// AllowUnencrypted and Managed are those of v1.S3Remote.
+	AllowUnencrypted, Managed bool `json:",omitempty"`
+	// HasReleased is set if the last listing of the bucket had released backups, which a timer then deletes.
+	HasReleased bool `json:",omitempty"`
 	// Created is when the remote was first stored.
 	Created time.Time
 	// Damage lists the backups in the bucket that are known to be damaged.

@@ -73,6 +73,8 @@ type Transfer struct {
 	Retries  int    `json:",omitempty"`
 	// Objects lists the objects that a backup creates on the remote, or that a deletion removes.
 	Objects []string `json:",omitempty"`
+	// Releases lists the backups that a deletion marks as released before it chooses its Objects.
+	Releases []string `json:",omitempty"`
 	// DownloadOnly makes a restore keep the downloaded snapshot without creating replicas from it.
 	DownloadOnly bool `json:",omitempty"`
 	// Replicas is the number of diskful replicas that a restored resource gets; 0 leaves it with one.

@@ -21,6 +21,9 @@ type Catalog struct {
 	OtherKeys []string
 	// Unreadable holds, by backup ID, why a manifest cannot be read, decrypted or trusted.
 	Unreadable map[string]string
+	// Encrypted lists the Unreadable backups whose key is missing, and Unfetched those whose manifest the bucket did
+	// not return. Both are sorted.
+	Encrypted, Unfetched []string
 	// Progress holds the progress of running transfers by backup ID.
 	Progress map[string]v1.BackupProgress
 	// ListedAt is when the listing of the bucket started. Later backups may be missing.
@@ -34,6 +37,8 @@ type Backup struct {
 	// ObjectBytes holds the sizes of the backup's objects by key, summed over their segments. Objects with a
 	// missing segment have no entry.
 	ObjectBytes map[string]int64
+	// Released is set if the bucket has the object ReleaseKey.
+	Released bool
 }
 
 // New builds a catalog from the sizes of all objects and the manifests that could be read, both indexed by
@@ -47,7 +52,8 @@ func New(objects map[string]int64, manifests map[string]Manifest) Catalog {
 			continue
 		}
 		b := Backup{Name: n, Manifest: m, ObjectBytes: map[string]int64{}}
-		used[key] = true
+		_, b.Released = objects[n.ReleaseKey()]
+		used[key], used[n.ReleaseKey()] = true, true
 		for _, o := range b.Objects() {
 			total, isComplete := int64(0), true
 			for _, segment := range b.segments(o) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 )
@@ -74,7 +75,30 @@ func (m *Manifest) continues(old *Manifest) bool {
 // UnreadableDependent returns the ID of an unreadable backup that may be an incremental of b, or "". That is the
 // case if no readable backup of b's resource lies between them.
 func (c *Catalog) UnreadableDependent(b *Backup) string {
-	for _, id := range slices.Sorted(maps.Keys(c.Unreadable)) {
+	return c.possibleDependent(b, slices.Sorted(maps.Keys(c.Unreadable)))
+}
+
+// maxUploadTime is the age at which a claim is taken for the remains of a lost cluster.
+const maxUploadTime = 7 * 24 * time.Hour
+
+// UploadingDependent returns the ID of a backup that any cluster is uploading, and that may be an incremental of b,
+// or "".
+func (c *Catalog) UploadingDependent(b *Backup) string {
+	var ids []string
+	for _, key := range c.OtherKeys {
+		id, _, isClaim := strings.Cut(key, ClaimInfix)
+		if !isClaim || id == b.ID() {
+			continue
+		}
+		if n, _ := ParseManifestKey(id + manifestSuffix); n.Time > SnapshotName(c.ListedAt.Add(-maxUploadTime)) {
+			ids = append(ids, id)
+		}
+	}
+	return c.possibleDependent(b, ids)
+}
+
+func (c *Catalog) possibleDependent(b *Backup, ids []string) string {
+	for _, id := range ids {
 		n, _ := ParseManifestKey(id + manifestSuffix)
 		if !strings.EqualFold(n.Resource, b.Resource) || n.Time < b.Time {
 			continue

@@ -36,6 +36,12 @@ func (n Name) ID() string { return n.Resource + "_" + n.tail() }
 // ManifestKey returns the object key of the backup's manifest.
 func (n Name) ManifestKey() string { return n.ID() + manifestSuffix }
 
+// ReleaseKey returns the key of the object that marks the backup for deletion as soon as nothing needs it.
+func (n Name) ReleaseKey() string { return n.ID() + ".released" }
+
+// ClaimInfix follows the ID of a backup in the key of an object that exists while the backup is being uploaded.
+const ClaimInfix = ".claim-"
+
 // VolumeKey returns the key of the object that holds the data of a volume or of one of its auxiliary devices.
 func (n Name) VolumeKey(layer string, number int) string {
 	return fmt.Sprintf("%s%s_%05d_%s", n.Resource, layer, number, n.tail())

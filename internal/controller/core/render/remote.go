@@ -15,16 +15,18 @@ func Remotes(w *model.World) v1.RemoteList {
 		switch r.Kind {
 		case model.RemoteS3:
 			out.S3Remotes = append(out.S3Remotes, v1.S3Remote{
-				RemoteName:    r.Name,
-				Endpoint:      r.Endpoint,
-				Bucket:        r.Bucket,
-				Region:        r.Region,
-				UsePathStyle:  r.PathStyle,
-				S3Options:     renderOptions(r.Options),
-				KeyIDs:        r.Recipients,
-				Capabilities:  r.Capabilities,
-				CACertificate: nilIfZero(r.CA),
-				RemoteLimits:  limitsOf(r),
+				RemoteName:       r.Name,
+				Endpoint:         r.Endpoint,
+				Bucket:           r.Bucket,
+				Region:           r.Region,
+				UsePathStyle:     r.PathStyle,
+				AllowUnencrypted: nilIfZero(r.AllowUnencrypted),
+				Managed:          r.Managed,
+				S3Options:        renderOptions(r.Options),
+				KeyIDs:           r.Recipients,
+				Capabilities:     r.Capabilities,
+				CACertificate:    nilIfZero(r.CA),
+				RemoteLimits:     limitsOf(r),
 			})
 		case model.RemoteLinstor:
 			out.LinstorRemotes = append(out.LinstorRemotes, v1.LinstorRemote{

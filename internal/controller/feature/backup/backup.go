@@ -58,7 +58,7 @@ func routes() []route.Route {
 		route.Command("DELETE /v1/remotes/{remote}/backups", remove, route.Spec{
 			Access: authz.Provisioners, NeedsCatalog: true, Mask: mask | v1.MaskDelete, NoWait: true,
 			Query: "id id_prefix s3key s3key_force timestamp resource_name node_name " +
-				"all all_local_cluster cascading keep_snaps dryrun",
+				"all all_local_cluster cascading keep_snaps when_unused dryrun",
 			Summary: "Delete backups.",
 		}),
 		route.Read("GET /v1/view/backup/queue", listQueue, route.Spec{

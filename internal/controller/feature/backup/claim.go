@@ -13,7 +13,7 @@ import (
 // then finds no other claim and no manifest. Until then, cleanup after a failure removes only the claim.
 
 // ClaimPrefix returns the key prefix of all claims to the name of a backup.
-func ClaimPrefix(t *model.Transfer) string { return t.Backup + ".claim-" }
+func ClaimPrefix(t *model.Transfer) string { return t.Backup + backupmanifest.ClaimInfix }
 
 // ClaimKey returns the key of the backup's own claim.
 func ClaimKey(t *model.Transfer) string { return ClaimPrefix(t) + t.ID }

@@ -8,7 +8,7 @@
 //
 // Invariants: a transfer is committed before any work for it starts. It ends either successfully or, after
 // its partial data has been removed, with the reason for its failure. A backup is never deleted while an
-// incremental backup that depends on it remains.
+// incremental backup that depends on it remains; it can only be released (release.go).
 package backup
 
 import (

@@ -15,11 +15,13 @@ import (
 func list(w *model.World, r *route.Request) (v1.BackupList, error) {
 	names, snaps := route.NameFilter(r, "rsc_name"), route.NameFilter(r, "snap_name")
 	out := v1.BackupList{Linstor: map[string]v1.Backup{}, Other: &v1.BackupOther{}}
+	kept := keptReleased(w, r.Param("remote"), r.Catalog)
 	for i := range r.Catalog.Backups {
 		b := &r.Catalog.Backups[i]
 		if names.Has(b.Resource) && snaps.Has(b.SnapshotName()) {
 			row := renderBackup(r.Catalog, b, damageOf(w, r.Param("remote"), r.Catalog, b))
 			row.Verification = lastVerification(w, r.Param("remote"), b)
+			row.Released, row.KeptFor = b.Released, kept[b]
 			out.Linstor[b.ID()] = row
 		}
 	}
@@ -47,7 +49,8 @@ func list(w *model.World, r *route.Request) (v1.BackupList, error) {
 		_, inCatalog := r.Catalog.Find(t.Backup)
 		relevant := t.Active() || t.Problem != "" || t.To != nil
 		matches := names.Has(t.Definition) && snaps.Has(t.Snapshot)
-		if !inCatalog && relevant && matches {
+		isRepeated := out.Linstor[t.Backup].Shipping // a retry within a second has the ID of the failure
+		if !inCatalog && relevant && matches && !isRepeated {
 			out.Linstor[t.Backup] = renderTransfer(t, r.Catalog)
 		}
 	}
@@ -98,6 +101,7 @@ func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *m
 	out.Consistency, out.KeyID = b.Manifest.Extended().Consistency, b.Manifest.KeyID
 	out.LockedUntil = max(b.Manifest.Extended().LockedUntil.UnixMilli(), 0)
 	out.OriginUUID, out.OriginGroup = b.Manifest.Extended().ResourceUUID, b.Manifest.Extended().Placement.Group
+	out.OriginClaim = v1.ClaimOf(b.Manifest.Definition.Props)
 	out.Unreplicated = unreplicatedNodeKey(b) != ""
 	out.FailMessages = c.RestoreProblem(b)
 	out.Restorable = out.FailMessages == ""

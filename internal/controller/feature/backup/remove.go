@@ -30,6 +30,9 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err := cmp.Or(err, remote.CheckWritable(rem, true), unreadableError(r, r.Query.Get("id"), "")); err != nil {
 		return nil, err
 	}
+	if r.Bool("when_unused", false) {
+		return release(tx, r, rem.Name, picked)
+	}
 	picked, out, err := resolveDependents(r, picked)
 	if err != nil {
 		return nil, err
@@ -88,22 +91,36 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 func startDelete(
 	tx *model.Tx, rem string, picked []*backupmanifest.Backup, others []string, keepSnapshots bool,
 ) *model.Transfer {
-	t := &model.Transfer{
+	t := newDeletion(tx, rem)
+	t.Objects = others
+	if len(picked) > 0 {
+		t.Definition = picked[0].Resource
+	}
+	addObjects(tx, t, picked, keepSnapshots)
+	backingup.Start(tx, t)
+	return t
+}
+
+func newDeletion(tx *model.Tx, rem string) *model.Transfer {
+	return &model.Transfer{
 		ID:        tx.NewUUID(),
 		Kind:      model.TransferDelete,
 		Remote:    rem,
 		Phase:     model.TransferRunning,
 		Requested: tx.Now,
 		Started:   &tx.Now,
-		Objects:   others,
 	}
+}
+
+// addObjects adds the objects of backups to a deletion.
+func addObjects(tx *model.Tx, t *model.Transfer, picked []*backupmanifest.Backup, keepSnapshots bool) {
 	for _, b := range slices.Backward(picked) { // delete incrementals before their bases
-		t.Definition = b.Resource
 		t.Objects = append(append(t.Objects, b.ManifestKey()), b.OwnObjects()...)
-		forgetBackup(tx, rem, b, keepSnapshots)
+		if b.Released {
+			t.Objects = append(t.Objects, b.ReleaseKey())
+		}
+		forgetBackup(tx, t.Remote, b, keepSnapshots)
 	}
-	backingup.Start(tx, t)
-	return t
 }
 
 // selectForDelete returns the backups that match the query, and the other objects that it names by key.

@@ -47,31 +47,40 @@ func evaluateRetention(
 	}
 	intact := slices.DeleteFunc(slices.Clone(all), func(b *backupmanifest.Backup) bool {
 		// A backup with a future time is listed last, although it may be the oldest.
-		return clockskew.IsFuture(time.UnixMilli(b.Manifest.DataTime()), c.ListedAt) || !IsIntact(w, t.Remote, c, b)
+		isFuture := clockskew.IsFuture(time.UnixMilli(b.Manifest.DataTime()), c.ListedAt)
+		return isFuture || b.Released || !IsIntact(w, t.Remote, c, b)
 	})
 	kept.addRecent(all, intact, max(*cmp.Or(s.KeepRemote, new(1)), 1))
 	kept.addByAge(intact, s.KeepByAge)
+	if b, ok := c.Find(t.Backup); ok && slices.Contains(all, b) {
+		kept.add("new", b) // if the clock was set back, the new backup looks like the oldest
+	}
+	kept.addNeeded(w, t.Remote, c, all)
+	return all, kept
+}
+
+// addNeeded keeps the candidates for deletion that are locked or in use, or that a remaining backup depends on.
+func (k keepReasons) addNeeded(w *model.World, rem string, c *backupmanifest.Catalog, all []*backupmanifest.Backup) {
 	var expired []*backupmanifest.Backup
 	for _, b := range all {
 		switch {
 		case b.Manifest.Extended().LockedUntil.After(c.ListedAt):
-			kept.add("locked", b)
-		case b.ID() == t.Backup: // if the clock was set back, the new backup looks like the oldest
-			kept.add("new", b)
-		case transferUsing(w, c, t.Remote, b.ID()) != nil:
-			kept.add("in use", b)
-		case kept[b] == nil && c.UnreadableDependent(b) != "":
-			kept.add("possibly the base of "+c.UnreadableDependent(b), b)
-		case kept[b] == nil:
-			expired = append(expired, b)
+			k.add("locked", b)
+		case transferUsing(w, c, rem, b.ID()) != nil:
+			k.add("in use", b)
+		case k[b] == nil:
+			if id := cmp.Or(c.UnreadableDependent(b), c.UploadingDependent(b)); id != "" {
+				k.add("possibly the base of "+id, b)
+			} else {
+				expired = append(expired, b)
+			}
 		}
 	}
 	for _, b := range expired {
 		if dependent := c.SurvivingDependent(b, expired); dependent != nil {
-			kept.add("base of "+dependent.ID(), b)
+			k.add("base of "+dependent.ID(), b)
 		}
 	}
-	return all, kept
 }
 
 // addRecent keeps a number of intact full backups, and everything after the first of them.

@@ -495,6 +495,20 @@ func TestMasterKeyInUseIsKept(t *testing.T) {
 	})
 }
 
+// The CSI driver creates its remotes as soon as the empty controller runs.
+func TestManagedRemoteDoesNotBlockTheMasterKey(t *testing.T) {
+	run(t, func(c fixture) {
+		c.loseDatabase(nodes()...)
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "far", Endpoint: "http://s3", Bucket: "b",
+			Region: "r", AccessKey: "a", SecretKey: "s", Managed: true})
+		c.Must("POST", recoveryPath, nil)
+		if w := c.World(); w.Remotes.Len() > 0 || w.Controller().KeyRecoveredFrom == "" {
+			t.Error("the master key was not recovered, or a remote with undecryptable keys remains")
+		}
+	})
+}
+
 func TestImportOrphan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := fixture{clustertest.WithoutDRBD(t), t}

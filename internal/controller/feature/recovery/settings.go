@@ -185,14 +185,25 @@ func (m *merge) restoreMasterKey(votes []vote[masterkey.Record]) {
 	}
 	if key, holders := elect(m, "the master key", votes, nil); holders != nil {
 		m.tx.RecoverWrappedKey(key, cluster)
+		m.dropManagedRemotes()
 		m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.Created, Message: "Found the master key.",
 			Correction: "After the recovery, unlock it with 'encryption enter-passphrase' and the former passphrase."})
 	}
 }
 
-// hasSecrets reports whether anything may be encrypted with the master key.
+// dropManagedRemotes deletes the remotes that a driver has created since the loss of the database, because the
+// recovered master key cannot decrypt their keys. The driver creates them again.
+func (m *merge) dropManagedRemotes() {
+	for _, r := range values(m.tx.Remotes.All) {
+		if r.Managed {
+			m.tx.DeleteRemote(r.Name)
+		}
+	}
+}
+
+// hasSecrets reports whether anything may be encrypted with the master key, except what a driver creates again.
 func hasSecrets(w *model.World) bool {
-	found := w.Remotes.Len() > 0 ||
+	found := slices.ContainsFunc(values(w.Remotes.All), func(r model.Remote) bool { return !r.Managed }) ||
 		slices.ContainsFunc(values(w.Targets.All), func(t model.Target) bool { return t.Username != "" })
 	found = found || slices.ContainsFunc(slices.Collect(w.Trash.All), isEncrypted)
 	for d := range w.Definitions.All {

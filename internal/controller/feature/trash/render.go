@@ -1,6 +1,9 @@
 package trash
 
 import (
+	"maps"
+	"strings"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -11,6 +14,8 @@ func Entries(w *model.World) []v1.TrashEntry {
 	for _, e := range OldestFirst(w) {
 		out := v1.TrashEntry{ID: e.ID, ResourceName: e.Definition.Name, ResourceGroup: e.Definition.Group,
 			ResourceUUID: e.Definition.UUID, Deleted: e.Deleted.UnixMilli(), Expires: e.Expires.UnixMilli()}
+		out.Claim, out.AuxProps = v1.ClaimOf(e.Definition.Props), maps.Clone(e.Definition.Props)
+		maps.DeleteFunc(out.AuxProps, func(key, _ string) bool { return !strings.HasPrefix(key, "Aux/") })
 		for _, vd := range e.Definition.Volumes {
 			out.SizeKiB += vd.SizeKiB
 		}

@@ -28,6 +28,8 @@ type BackupRow struct {
 	// CanDelete means that a listing has found the backup. LockedUntil is the last day of its object lock, if any.
 	CanDelete   bool
 	LockedUntil string
+	// IsReleased means that the backup is deleted as soon as nothing needs it.
+	IsReleased bool
 }
 
 // BackupLister returns backups on an S3 remote, or the reason why it cannot.
@@ -50,7 +52,7 @@ func backupRows(f Facts, remote string, found v1.BackupList) (out []BackupRow) {
 	for _, b := range found.Linstor {
 		row := BackupRow{Volume: b.OriginRsc, Remote: remote, ID: b.ID, Problem: b.FailMessages,
 			Consistency: b.Consistency, IsIncremental: b.BasedOnID != "", CanRestore: b.Restorable,
-			CanDelete: b.S3 != nil}
+			CanDelete: b.S3 != nil, IsReleased: b.Released}
 		if b.StartTimestamp > 0 {
 			row.At = time.UnixMilli(b.StartTimestamp)
 		}

@@ -34,15 +34,20 @@ var (
 // Ring holds the keys of a remote. The first key encrypts.
 type Ring []*age.HybridIdentity
 
-// Parse parses a file of age identities, and drops repeated keys. Its errors do not quote the text.
+// Parse parses a file of age identities or of their seeds in hexadecimal, and drops repeated keys. Its errors do not
+// quote the text.
 func Parse(text string) (keys Ring, err error) {
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
+		if seed, err := hex.DecodeString(line); err == nil && len(seed) == seedBytes {
+			line = identityOf(seed)
+		}
 		key, err := age.ParseHybridIdentity(line)
 		if err != nil {
-			return nil, fmt.Errorf("line %d is not a valid key that starts with AGE-SECRET-KEY-PQ-1", i+1)
+			return nil, fmt.Errorf("line %d is not a valid key that starts with AGE-SECRET-KEY-PQ-1, "+
+				"or has 64 hexadecimal digits", i+1)
 		}
 		if !slices.Contains(keys.IDs(), idOf(key)) {
 			keys = append(keys, key)

@@ -66,11 +66,20 @@ type storedManifest struct {
 	*backupmanifest.Manifest
 	// problem says why the manifest cannot be read, decrypted or trusted.
 	problem string
+	// needsKey is set if the problem is a missing key, and isUnfetched if it is an error of the bucket.
+	needsKey, isUnfetched bool
 }
 
 func (b bucket) readManifest(ctx context.Context, key string, maxBytes int64) (storedManifest, error) {
-	var data []byte
-	err := shipping.RequestRetry().Do(ctx, func() error {
+	data, err := b.read(ctx, key, maxBytes)
+	if errors.Is(err, shipping.ErrNotFound) {
+		return storedManifest{}, nil
+	}
+	return b.decode(key, data), err
+}
+
+func (b bucket) read(ctx context.Context, key string, maxBytes int64) (data []byte, err error) {
+	err = shipping.RequestRetry().Do(ctx, func() error {
 		r, err := b.Open(ctx, key, 0)
 		if err != nil {
 			return err
@@ -81,10 +90,7 @@ func (b bucket) readManifest(ctx context.Context, key string, maxBytes int64) (s
 		}
 		return nil
 	})
-	if errors.Is(err, shipping.ErrNotFound) {
-		return storedManifest{}, nil
-	}
-	return b.decode(key, data), err
+	return data, err
 }
 
 func (b bucket) decode(key string, data []byte) storedManifest {
@@ -92,7 +98,7 @@ func (b bucket) decode(key string, data []byte) storedManifest {
 	var err error
 	if backupkey.IsSealed(data) {
 		if data, keyID, err = b.keys.Open(key, data); err != nil {
-			return storedManifest{problem: err.Error()}
+			return storedManifest{problem: err.Error(), needsKey: errors.Is(err, backupkey.ErrNoKey)}
 		}
 	} else if len(b.keys) > 0 {
 		return storedManifest{problem: "it is not encrypted and may be forged; only a remote without a key reads it"}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -38,6 +39,8 @@ type cachedManifest struct {
 	manifest storedManifest
 	// remote has the settings with which the manifest was read.
 	remote *model.Remote
+	// isMarkVerified is set once the backup's release mark has proved authentic.
+	isMarkVerified bool
 }
 
 // Catalog lists the backups on a remote.
@@ -86,6 +89,7 @@ func (s *Runner) readCatalog(
 	c.ListedAt = listedAt
 	s.update(ctx, "record damaged backups", func(tx *model.Tx) error {
 		backup.RecordListing(tx, name, prefix, &c)
+		backup.RecordReleased(tx, name, prefix, &c)
 		return nil
 	})
 	return &c, nil
@@ -117,9 +121,9 @@ func (s *Runner) readManifests(
 			}
 			switch {
 			case err != nil:
-				manifests[o.Key] = storedManifest{problem: errorText(err)}
+				manifests[o.Key] = storedManifest{problem: errorText(err), isUnfetched: true}
 			case m != storedManifest{}:
-				s.manifests.entries[name+"/"+o.Key] = cachedManifest{o.Modified, o.Bytes, m, store.remote}
+				s.manifests.entries[name+"/"+o.Key] = cachedManifest{o.Modified, o.Bytes, m, store.remote, false}
 				manifests[o.Key] = m
 			}
 			return nil
@@ -139,6 +143,13 @@ func newCatalog(objects map[string]int64, stored map[string]storedManifest) back
 	}
 	c := backupmanifest.New(objects, manifests)
 	c.Unreadable = unreadable
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		if stored[key].needsKey {
+			c.Encrypted = append(c.Encrypted, backupmanifest.IDOf(key))
+		} else if stored[key].isUnfetched {
+			c.Unfetched = append(c.Unfetched, backupmanifest.IDOf(key))
+		}
+	}
 	return c
 }
 

@@ -100,6 +100,10 @@ func (s *Runner) finishIfComplete(ctx context.Context, store bucket, t *model.Tr
 
 // deleteBackups deletes backups. Manifests are deleted first, so that no manifest is left without its data.
 func (s *Runner) deleteBackups(ctx context.Context, t *model.Transfer) {
+	if len(t.Releases) > 0 {
+		s.releaseBackups(ctx, t) // the next poll continues
+		return
+	}
 	w := s.cfg.Engine.World()
 	store, err := s.openStore(w, t.Remote)
 	for _, key := range t.Objects {

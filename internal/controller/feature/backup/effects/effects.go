@@ -25,8 +25,11 @@ type Service struct {
 // Effects returns what the service registers.
 func (s *Service) Effects() feature.Effects {
 	return feature.Effects{
-		Title:    backup.Title,
-		Timers:   []operation.Timer{{Name: "progress of the transfers", Wake: wakeTransfers, Run: s.Transfers.poll}},
+		Title: backup.Title,
+		Timers: []operation.Timer{
+			{Name: "progress of the transfers", Wake: wakeTransfers, Run: s.Transfers.poll},
+			{Name: "deletion of released backups", Wake: wakeReleased, Run: s.Transfers.deleteReleased},
+		},
 		Schedule: s.schedule,
 	}
 }

@@ -184,6 +184,14 @@ func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Trans
 		if isComplete, err := s.finishIfComplete(ctx, store, t); isComplete || err != nil {
 			return nil, cmp.Or(err, errRetryLater)
 		}
+	} else if len(store.keys) == 0 && !store.remote.AllowUnencrypted {
+		c, err := s.readCatalog(ctx, t.Remote, store, "")
+		if err != nil {
+			return nil, err
+		}
+		if err := backup.CheckUnencryptedUpload(t.Remote, c); err != nil {
+			return nil, err
+		}
 	}
 	switch c, isUsable, err := s.checkBase(ctx, store, t); {
 	case err != nil, isUsable && isClaimed:
@@ -194,7 +202,7 @@ func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Trans
 		return nil, apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' is no longer usable as a base.",
 			t.BaseBackup).Fix("Repeat the backup; it will be a full one.")
 	}
-	s.cfg.Log.Warn("the previous backup is incomplete, is damaged or has another key; creating a full backup",
+	s.cfg.Log.Warn("the previous backup is incomplete, damaged or released, or has another key; creating a full backup",
 		"res", t.Definition, "remote", t.Remote)
 	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 		next := *t
@@ -219,7 +227,8 @@ func (s *Runner) checkBase(
 	base, exists := c.Find(t.BaseBackup)
 	// A chain has a single key, so that an old key is not needed for new backups.
 	hasSameKey := exists && base.Manifest.KeyID == store.currentKeyID()
-	return c, hasSameKey && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base), nil
+	// Another cluster may be deleting a released backup.
+	return c, hasSameKey && !base.Released && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base), nil
 }
 
 // applyReport processes a node's report about a transfer.

@@ -54,6 +54,11 @@ func setS3Fields(next *model.Remote, in *v1.S3Remote, isNew bool) error {
 	if err := cmp.Or(err, setLimits(next, in.RemoteLimits), setOptions(&next.Options, in.S3Options)); err != nil {
 		return err
 	}
+	if in.Managed && !isNew && !next.Managed {
+		return optionError("managed", "it can be set only at creation", "Delete the remote, and create it again.")
+	}
+	next.Managed = next.Managed || in.Managed
+	next.AllowUnencrypted = *cmp.Or(in.AllowUnencrypted, &next.AllowUnencrypted)
 	next.CA = *cmp.Or(in.CACertificate, &next.CA)
 	next.PathStyle = next.PathStyle || in.UsePathStyle
 	if in.CredentialChain == nil && (in.AccessKey != "" || in.SecretKey != "") {
@@ -71,18 +76,37 @@ func setS3Fields(next *model.Remote, in *v1.S3Remote, isNew bool) error {
 }
 
 // checkAdministrator keeps a driver's token from changing the protection of backups, and from using the hosts'
-// credentials. It may still renew the keys of such a remote. next is empty for a deletion.
+// credentials. It may still renew the keys of such a remote, and strengthen the protection of a managed remote. next
+// is empty for a deletion.
 func checkAdministrator(r *route.Request, old, next *model.Remote) error {
-	in, hasBody := r.Body.(*v1.S3Remote)
-	setsKey := hasBody && in.EncryptionKey != ""
-	isRedirected := old.IsExtended() && !isSameLocation(old, next)
-	isRestricted := setsKey || isRedirected || old.Options != next.Options
-	if !isRestricted || r.Caller.Role == authz.Administrator {
+	if r.Caller.Role == authz.Administrator {
 		return nil
 	}
-	return apierror.New(v1.FailAccessDeniedCommand, "Only an administrator may change this remote.").
-		Because("the change concerns its encryption, lock, credential chain or other options").
-		Fix("Use a token with the role administrator.")
+	refusal := apierror.New(v1.FailAccessDeniedCommand, "Only an administrator may change this remote.")
+	var keys backupkey.Ring
+	if in, hasBody := r.Body.(*v1.S3Remote); hasBody {
+		keys, _ = backupkey.Parse(in.EncryptionKey) // setEncryptionKeys rejects an invalid key
+	}
+	changesKeys := len(keys) > 0 && !slices.Equal(keys.IDs(), old.Recipients)
+	isRestricted := changesKeys || old.AllowUnencrypted != next.AllowUnencrypted
+	permitted := old.Options
+	if next.Managed {
+		// A stolen token must not replace the key with one that only the thief knows.
+		if changesKeys && len(old.Recipients) > 0 && !slices.Contains(keys.IDs(), old.Recipients[0]) {
+			return refusal.Because("the new keys do not include the current key %s", old.Recipients[0]).
+				Fix("Keep the former keys in the lines after the new key.")
+		}
+		isRestricted, permitted.LockDays = false, max(old.Options.LockDays, next.Options.LockDays)
+		if old.Endpoint == "" {
+			permitted.Prefix = next.Options.Prefix
+		}
+	}
+	isRedirected := old.IsExtended() && !isSameLocation(old, next)
+	if !isRestricted && !isRedirected && permitted == next.Options {
+		return nil
+	}
+	return refusal.Because("the change concerns its encryption, lock, credential chain or other options").
+		Fix("Use a token with the role administrator, or a new remote with another name.")
 }
 
 func isSameLocation(a, b *model.Remote) bool {
@@ -108,10 +132,19 @@ func checkIdle(w *model.World, old, next *model.Remote) error {
 	return nil
 }
 
-// checkKeysRemain refuses to forget a key that a backup needs. c is nil if no key is being removed.
+// checkKeysRemain refuses to forget a key that a backup needs. It also keeps a driver, whose users see no warning,
+// from hiding unencrypted backups behind a first key. c is nil without forget_old_keys, which a driver always sets.
 func checkKeysRemain(c *backupmanifest.Catalog, next *model.Remote) error {
 	for _, b := range slices.Backward(cmp.Or(c, &backupmanifest.Catalog{}).Backups) {
-		if id := b.Manifest.KeyID; id != "" && !slices.Contains(next.Recipients, id) {
+		switch id := b.Manifest.KeyID; {
+		case id == "":
+			return optionError("encryption_key", "backup '"+b.ID()+"' is not encrypted, and a remote with a key "+
+				"would no longer read it", "Use the key for a new remote with another name and prefix.")
+		case slices.Contains(next.Recipients, id):
+		case next.Managed:
+			return optionError("encryption_key", "backup '"+b.ID()+"' still needs key "+id,
+				"Keep the former keys in the lines after the new key.")
+		default:
 			return optionError("forget_old_keys", "backup '"+b.ID()+"' still needs key "+id,
 				"Wait until 'backup list "+next.Name+" --details' no longer shows that key, or delete those backups.")
 		}
@@ -212,7 +245,7 @@ func setEncryptionKeys(tx *model.Tx, next *model.Remote, in *v1.S3Remote) error 
 	}
 	if err != nil {
 		return optionError("encryption_key", err.Error(),
-			"Pass a file from 'remote generate-key' or 'age-keygen -pq' to --encryption-key-file.")
+			"Pass a file from 'remote generate-key' or 'openssl rand -hex 32' to --encryption-key-file.")
 	}
 	next.Recipients = keys.IDs()
 	tx.Note(apicall.Info(v1.MaskInfo, "New backups are encrypted for the key "+next.Recipients[0]+"."))
