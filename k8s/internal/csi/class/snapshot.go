@@ -31,12 +31,16 @@ type SnapshotClass struct {
 	FullAfter     time.Duration
 }
 
-const snapshotPrefix = "snap." + handle.Driver + "/"
+const (
+	snapshotPrefix = "snap." + handle.Driver + "/"
+	// defaultMaxIncrements bounds a chain, whose space is freed only with its last snapshot. Daily snapshots get a
+	// full backup once a week.
+	defaultMaxIncrements = 6
+)
 
 // ParseSnapshotClass parses the parameters of a volume snapshot class.
 func ParseSnapshotClass(params map[string]string) (SnapshotClass, error) {
-	s := SnapshotClass{Kind: handle.InCluster}
-	var err error
+	s := SnapshotClass{Kind: handle.InCluster, MaxIncrements: defaultMaxIncrements}
 	for key, v := range params {
 		name, hasPrefix := strings.CutPrefix(key, snapshotPrefix)
 		if !hasPrefix && (!strings.Contains(key, "/") || strings.Contains(key, "linstor")) {
@@ -45,39 +49,7 @@ func ParseSnapshotClass(params map[string]string) (SnapshotClass, error) {
 		if !hasPrefix {
 			continue // belongs to the sidecar or another component
 		}
-		switch name {
-		case "type":
-			s.Kind, err = parseSnapshotKind(v)
-		case "remote-name":
-			s.Remote.RemoteName, s.Target.RemoteName = v, v
-		case "linstor-target-url":
-			s.Target.URL = v
-		case "linstor-target-cluster-id":
-			s.Target.ClusterID = v
-		case "linstor-target-storage-pool":
-			s.TargetPool = v
-		case "s3-endpoint":
-			s.Remote.Endpoint = v
-		case "s3-bucket":
-			s.Remote.Bucket = v
-		case "s3-signing-region":
-			s.Remote.Region = v
-		case "s3-ca-certificate":
-			s.Remote.CACertificate = &v
-		case "s3-use-path-style":
-			s.Remote.UsePathStyle, err = strconv.ParseBool(v)
-		case "allow-incremental":
-			s.Incremental, err = strconv.ParseBool(v)
-		case "delete-local":
-			s.DeleteLocal, err = strconv.ParseBool(v)
-		case "max-increments":
-			s.MaxIncrements, err = strconv.Atoi(v)
-		case "full-snapshot-after":
-			s.FullAfter, err = time.ParseDuration(v)
-		default:
-			err = fmt.Errorf("unknown")
-		}
-		if err != nil {
+		if err := s.set(name, v); err != nil {
 			return s, fmt.Errorf("parameter %s: %w", key, err)
 		}
 	}
@@ -93,6 +65,51 @@ func ParseSnapshotClass(params map[string]string) (SnapshotClass, error) {
 	return s, nil
 }
 
+func (s *SnapshotClass) set(name, v string) (err error) {
+	switch name {
+	case "type":
+		s.Kind, err = parseSnapshotKind(v)
+	case "remote-name":
+		s.Remote.RemoteName, s.Target.RemoteName = v, v
+	case "linstor-target-url":
+		s.Target.URL = v
+	case "linstor-target-cluster-id":
+		s.Target.ClusterID = v
+	case "linstor-target-storage-pool":
+		s.TargetPool = v
+	case "s3-endpoint":
+		s.Remote.Endpoint = v
+	case "s3-bucket":
+		s.Remote.Bucket = v
+	case "s3-signing-region":
+		s.Remote.Region = v
+	case "s3-ca-certificate":
+		s.Remote.CACertificate = &v
+	case "s3-use-path-style":
+		s.Remote.UsePathStyle, err = strconv.ParseBool(v)
+	case "s3-prefix":
+		s.Remote.Prefix = new(strings.Trim(v, "/"))
+	case "s3-lock-days":
+		var days uint64
+		days, err = strconv.ParseUint(v, 10, 16)
+		s.Remote.LockDays = new(int32(days)) //nolint:gosec // it has 16 bits
+	case "allow-unencrypted":
+		s.Remote.AllowUnencrypted = new(bool)
+		*s.Remote.AllowUnencrypted, err = strconv.ParseBool(v)
+	case "allow-incremental":
+		s.Incremental, err = strconv.ParseBool(v)
+	case "delete-local":
+		s.DeleteLocal, err = strconv.ParseBool(v)
+	case "max-increments":
+		s.MaxIncrements, err = strconv.Atoi(v)
+	case "full-snapshot-after":
+		s.FullAfter, err = time.ParseDuration(v)
+	default:
+		err = fmt.Errorf("unknown")
+	}
+	return err
+}
+
 func parseSnapshotKind(v string) (string, error) {
 	for _, known := range []string{handle.InCluster, handle.S3, handle.Linstor} {
 		if strings.EqualFold(v, known) {
@@ -102,14 +119,17 @@ func parseSnapshotKind(v string) (string, error) {
 	return "", fmt.Errorf("type %q is not supported; use InCluster, S3 or Linstor", v)
 }
 
-// AllowsIncremental reports whether the next backup of a volume may be incremental, given its existing
-// backups.
+// AllowsIncremental reports whether the next backup of a volume may be incremental, given its backups
+// that have not failed.
 func (s SnapshotClass) AllowsIncremental(backups []v1.Backup, now time.Time) bool {
 	if !s.Incremental || len(backups) == 0 {
 		return s.Incremental
 	}
 	slices.SortFunc(backups, func(a, b v1.Backup) int { return int(b.StartTimestamp - a.StartTimestamp) })
-	increments := slices.IndexFunc(backups, func(b v1.Backup) bool { return b.BasedOnID == "" })
+	// A queued backup has neither a node nor a base yet, and counts as an incremental.
+	increments := slices.IndexFunc(backups, func(b v1.Backup) bool {
+		return b.BasedOnID == "" && (!b.Shipping || b.OriginNode != "")
+	})
 	if increments < 0 {
 		return false // the full backup was deleted
 	}

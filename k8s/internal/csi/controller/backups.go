@@ -2,7 +2,7 @@ package controller
 
 import (
 	"context"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
@@ -17,7 +17,7 @@ import (
 )
 
 // createBackup takes a snapshot and ships it to a bucket or to another cluster. The snapshot is ready when
-// the transfer is complete.
+// the transfer is complete. A failed transfer is repeated from the same snapshot, whose time Kubernetes has reported.
 func (s *Server) createBackup(
 	ctx context.Context, r *csi.CreateSnapshotRequest, name string, c class.SnapshotClass,
 ) (*csi.CreateSnapshotResponse, error) {
@@ -29,23 +29,84 @@ func (s *Server) createBackup(
 	if err != nil {
 		return nil, err
 	}
+	var failure *v1.Backup
 	for _, b := range backups {
-		if b.OriginSnap == name {
+		switch {
+		case b.OriginSnap != name || b.Released:
+		case hasFailed(b):
+			failure = &b
+		default:
 			return s.backupResponse(ctx, c, b)
 		}
 	}
-	incremental := c.AllowsIncremental(backups, time.Now())
+	snap, isNew, err := s.ensureLocalSnapshot(ctx, volume, name, failure)
+	if err != nil {
+		return nil, err
+	}
+	incremental := c.AllowsIncremental(slices.DeleteFunc(backups, hasFailed), time.Now())
+	if err := s.startUpload(ctx, c, snap, incremental); err != nil {
+		if isNew { // Kubernetes has no handle with which it could delete the snapshot
+			_, _ = s.cfg.Client.Snapshots.Delete(ctx, volume, name) // refused if the upload has started after all
+		}
+		return nil, err
+	}
+	if failure != nil {
+		// Kubernetes retries after any code, but only a final code lets the user delete the snapshot meanwhile.
+		return nil, status.Errorf(codes.Internal, "backup of volume %s to %s failed, and is being repeated: %s",
+			volume, remote, failure.FailMessages)
+	}
+	return s.backupResponse(ctx, c, v1.Backup{
+		OriginRsc:      volume,
+		OriginSnap:     name,
+		StartTimestamp: time.Now().UnixMilli(),
+		Shipping:       true,
+	})
+}
+
+// hasFailed reports whether an entry of a listing is a failed upload, as opposed to a backup in the bucket.
+func hasFailed(b v1.Backup) bool {
+	return b.S3 == nil && b.StartTimestamp > 0 && !b.Shipping && !b.Success
+}
+
+// ensureLocalSnapshot returns the snapshot for a backup. The driver takes it, because the controller deletes a snapshot
+// of its own if the upload fails.
+func (s *Server) ensureLocalSnapshot(
+	ctx context.Context, volume, name string, failure *v1.Backup,
+) (snap v1.Snapshot, isNew bool, err error) {
+	snap, err = s.cfg.Client.Snapshots.Get(ctx, volume, name)
+	switch {
+	case err == nil:
+		return snap, false, nil
+	case !client.IsNotFound(err):
+		return snap, false, rpcError(err, "cannot get the snapshot of volume %s", volume)
+	case failure != nil:
+		return snap, false, status.Errorf(codes.Internal,
+			"backup of volume %s failed: %s; its local snapshot was deleted, so delete the snapshot and create a "+
+				"new one", volume, failure.FailMessages)
+	}
+	snap = v1.Snapshot{Name: name, ResourceName: volume}
+	reply, err := s.cfg.Client.Snapshots.Create(ctx, volume, snap)
+	if err != nil {
+		return snap, false, rpcError(err, "cannot take a snapshot of volume %s", volume)
+	}
+	s.logWarnings(name, reply)
+	return snap, true, nil
+}
+
+func (s *Server) startUpload(ctx context.Context, c class.SnapshotClass, snap v1.Snapshot, incremental bool) error {
+	volume, remote := snap.ResourceName, c.Remote.RemoteName
 	var reply *client.Reply
+	var err error
 	if c.Kind == handle.S3 {
 		reply, err = s.cfg.Client.Backups.Create(ctx, remote, v1.BackupCreate{
 			RscName:     volume,
-			SnapName:    name,
+			SnapName:    snap.Name,
 			Incremental: &incremental,
 		})
 	} else {
 		reply, err = s.cfg.Client.Backups.Ship(ctx, remote, v1.BackupShip{
 			SrcRscName:       volume,
-			SrcSnapName:      name,
+			SrcSnapName:      snap.Name,
 			DstRscName:       handle.VolumeName("backup-" + volume),
 			DstStorPool:      c.TargetPool,
 			DownloadOnly:     true,
@@ -53,15 +114,10 @@ func (s *Server) createBackup(
 		})
 	}
 	if err != nil {
-		return nil, rpcError(err, "cannot back up volume %s to %s", volume, remote)
+		return rpcError(err, "cannot back up volume %s to %s", volume, remote)
 	}
-	s.logWarnings(name, reply)
-	return s.backupResponse(ctx, c, v1.Backup{
-		OriginRsc:      volume,
-		OriginSnap:     name,
-		StartTimestamp: time.Now().UnixMilli(),
-		Shipping:       true,
-	})
+	s.logWarnings(snap.Name, reply)
+	return nil
 }
 
 func (s *Server) listBackups(ctx context.Context, remote string, filters ...client.Option) ([]v1.Backup, error) {
@@ -96,8 +152,7 @@ func (s *Server) backupResponse(
 func (s *Server) backupToCSI(ctx context.Context, kind, remote string, b v1.Backup) (*csi.Snapshot, error) {
 	if !b.Shipping && !b.Success {
 		return nil, status.Errorf(codes.Internal,
-			"backup of volume %s to %s failed: %s; delete the snapshot and create a new one",
-			b.OriginRsc, remote, b.FailMessages)
+			"backup of volume %s in %s is not usable: %s", b.OriginRsc, remote, b.FailMessages)
 	}
 	out := &csi.Snapshot{
 		SourceVolumeId: b.OriginRsc,
@@ -134,117 +189,87 @@ func (s *Server) listBackup(ctx context.Context, h handle.SnapshotID) (*csi.List
 	return &csi.ListSnapshotsResponse{Entries: []*csi.ListSnapshotsResponse_Entry{{Snapshot: snap}}}, nil
 }
 
-// findBackup returns the backup that a handle refers to. If the handle is only a snapshot name, it searches
-// all buckets.
+// findBackup returns the backup that a handle refers to. A released backup belongs to a deleted snapshot.
 func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote string, b v1.Backup, err error) {
-	remotes := []string{h.Remote}
-	switch h.Kind {
-	case handle.InCluster, handle.Linstor:
-		remotes = nil
-	case "":
-		all, err := s.cfg.Client.Remotes.ListS3(ctx)
-		if err != nil {
-			return "", b, rpcError(err, "cannot list the remotes")
-		}
-		remotes = nil
-		for _, r := range all {
-			remotes = append(remotes, r.RemoteName)
-		}
+	remote, all, err := s.backupsOf(ctx, h)
+	if err != nil {
+		return "", b, err
+	}
+	if all = slices.DeleteFunc(all, func(b v1.Backup) bool { return b.Released }); len(all) == 0 {
+		return "", b, status.Errorf(codes.NotFound, "snapshot %s not found, and there is no backup of that name", h)
+	}
+	return remote, all[max(slices.IndexFunc(all, func(b v1.Backup) bool { return !hasFailed(b) }), 0)], nil
+}
+
+// backupsOf returns the backups and the failed uploads of a snapshot. If its handle is only a name, it searches all
+// buckets.
+func (s *Server) backupsOf(ctx context.Context, h handle.SnapshotID) (remote string, _ []v1.Backup, _ error) {
+	if h.Kind != handle.S3 && h.Kind != "" {
+		return "", nil, nil
+	}
+	all, err := s.cfg.Client.Remotes.ListS3(ctx)
+	if err != nil {
+		return "", nil, rpcError(err, "cannot list the remotes")
+	}
+	var remotes []string
+	for _, r := range all {
+		remotes = append(remotes, r.RemoteName)
 	}
 	filters := []client.Option{client.Query("snap_name", h.Name)}
-	if h.Resource != "" {
-		filters = append(filters, client.Query("rsc_name", h.Resource))
+	if h.Kind == handle.S3 {
+		if !containsFold(remotes, h.Remote) {
+			if err := s.recreateRemote(ctx, h.Remote); err != nil {
+				return "", nil, err
+			}
+		}
+		remotes, filters = []string{h.Remote}, append(filters, client.Query("rsc_name", h.Resource))
 	}
 	for _, r := range remotes {
-		backups, err := s.listBackups(ctx, r, filters...)
-		if client.IsNotFound(err) || status.Code(err) == codes.NotFound {
-			continue
-		}
-		if err != nil {
-			return r, b, err
-		}
-		if len(backups) > 0 {
-			return r, backups[0], nil
+		if backups, err := s.listBackups(ctx, r, filters...); err != nil || len(backups) > 0 {
+			return r, backups, err
 		}
 	}
-	return "", b, status.Errorf(codes.NotFound, "snapshot %s not found, and there is no backup of that name in %s",
-		h, strings.Join(remotes, ", "))
+	return "", nil, nil
 }
 
-// downloadBackup starts downloading a backup to a node, as a snapshot of the resource it was taken from. That
-// resource may have been deleted, or may never have existed in this cluster. downloadBackup always returns an
-// error: once the download has started, the code Unavailable makes Kubernetes retry.
-func (s *Server) downloadBackup(ctx context.Context, spec volumeSpec, nodes nodeList) error {
-	h, err := handle.ParseSnapshot(spec.source.GetSnapshot().GetSnapshotId())
+// deleteBackup releases the backup that a handle refers to. The controller keeps it for as long as later backups or a
+// lock need it. isBase is set if a running upload reads the local snapshot, which the controller deletes afterward.
+func (s *Server) deleteBackup(ctx context.Context, h handle.SnapshotID) (isBase bool, _ error) {
+	remote, backups, err := s.backupsOf(ctx, h)
 	if err != nil {
-		return status.Errorf(codes.NotFound, "%v", err)
+		return false, err
 	}
-	remote, b, err := s.findBackup(ctx, h)
-	if err != nil {
-		return err
+	if i := slices.IndexFunc(backups, func(b v1.Backup) bool { return b.Shipping }); i >= 0 {
+		b := backups[i]
+		abort := v1.BackupAbort{RscName: b.OriginRsc, Snapshot: b.OriginSnap, Create: true}
+		if _, err := s.cfg.Client.Backups.Abort(ctx, remote, abort); err != nil {
+			return false, rpcError(err, "cannot abort the backup of volume %s to %s", b.OriginRsc, remote)
+		}
+		// The upload may have finished just before.
+		if remote, backups, err = s.backupsOf(ctx, h); err != nil {
+			return false, err
+		}
 	}
-	if !b.Restorable {
-		return status.Errorf(codes.Unavailable, "backup %s in %s cannot be restored (yet): %s",
-			b.ID, remote, b.FailMessages)
-	}
-	var all []string
-	for _, n := range nodes {
-		all = append(all, n.name)
-	}
-	candidates := nodes.byPreference(spec, all)
-	if len(candidates) == 0 {
-		return status.Errorf(codes.ResourceExhausted, "no node in the requested topology of volume %s is ONLINE",
-			spec.id)
-	}
-	in := v1.BackupRestore{LastBackup: b.ID, TargetRscName: b.OriginRsc, NodeName: candidates[0], DownloadOnly: true}
-	if pools := spec.class.Filter.StoragePoolList; len(pools) > 0 {
-		in.StorPoolMap = map[string]string{"*": pools[0]}
-	}
-	_, err = s.cfg.Client.ResourceDefinitions.Get(ctx, b.OriginRsc)
-	definitionMissing := client.IsNotFound(err)
-	if err != nil && !definitionMissing {
-		return rpcError(err, "cannot get volume %s", b.OriginRsc)
-	}
-	if _, err := s.cfg.Client.Backups.Restore(ctx, remote, in); err != nil {
-		return rpcError(err, "cannot download backup %s from %s", b.ID, remote)
-	}
-	if definitionMissing {
-		// The restore created the resource definition only to hold the snapshot. Marking it as deleted makes
-		// it go away together with the snapshot.
-		_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, b.OriginRsc, v1.ResourceDefinitionModify{
-			OverrideProps: map[string]string{propDeleted: "true"},
-			DeleteProps:   []string{propCompleted, propStarted},
+	for _, b := range slices.DeleteFunc(backups, hasFailed) {
+		reply, err := s.cfg.Client.Backups.Delete(ctx, remote, client.Query("id", b.ID),
+			client.Query("when_unused", "true"))
+		if err != nil {
+			// NotFound means that the backup cannot be read, not that it is gone.
+			return false, status.Error(codes.FailedPrecondition,
+				status.Convert(rpcError(err, "cannot delete backup %s from %s", b.ID, remote)).Message())
+		}
+		for _, rc := range reply.RCs {
+			if rc.RetCode.IsWarning() {
+				s.cfg.Log.Info("snapshot deleted", "snapshot", h.Name, "note", rc.Message, "cause", rc.Cause)
+			}
+		}
+		others, err := s.listBackups(ctx, remote, client.Query("rsc_name", b.OriginRsc))
+		if err != nil {
+			return false, err
+		}
+		isBase = isBase || slices.ContainsFunc(others, func(o v1.Backup) bool {
+			return o.Shipping && o.BasedOnID == b.ID
 		})
-		if err != nil {
-			return rpcError(err, "cannot mark volume %s for cleanup", b.OriginRsc)
-		}
 	}
-	return status.Errorf(codes.Unavailable, "backup %s is being downloaded from %s by node %s; Kubernetes will retry",
-		b.ID, remote, candidates[0])
-}
-
-// deleteBackup deletes the backup that a handle refers to from its bucket.
-func (s *Server) deleteBackup(ctx context.Context, h handle.SnapshotID) error {
-	remote, b, err := s.findBackup(ctx, h)
-	if status.Code(err) == codes.NotFound {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if b.Shipping {
-		if _, err := s.cfg.Client.Backups.Abort(ctx, remote, v1.BackupAbort{
-			RscName:  b.OriginRsc,
-			Snapshot: b.OriginSnap,
-			Create:   true,
-		}); err != nil && !client.IsNotFound(err) {
-			return rpcError(err, "cannot abort the backup of volume %s to %s", b.OriginRsc, remote)
-		}
-		return nil
-	}
-	if _, err := s.cfg.Client.Backups.Delete(ctx, remote, client.Query("id", b.ID)); err != nil &&
-		!client.IsNotFound(err) {
-		return rpcError(err, "cannot delete backup %s from %s", b.ID, remote)
-	}
-	return nil
+	return isBase, nil
 }

@@ -245,9 +245,10 @@ func (s *Server) defineInGroup(ctx context.Context, spec volumeSpec, define func
 	return define(props)
 }
 
-// deleteGroupIfUnused deletes a resource group that the driver created, if the group is empty.
+// deleteGroupIfUnused deletes a resource group that the driver created, if the group is empty and the trash
+// does not need it.
 func (s *Server) deleteGroupIfUnused(ctx context.Context, name string) {
-	if !strings.HasPrefix(name, "sc-") {
+	if !strings.HasPrefix(name, "sc-") || s.keepGroupForTrash(ctx, name) {
 		return
 	}
 	s.groupMu.Lock()

@@ -54,6 +54,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	if err != nil {
 		return nil, rpcError(err, "cannot list the snapshots of volume %s", id)
 	}
+	s.recordVolume(ctx, id)
 	if len(snaps) > 0 {
 		err = s.deleteKeepingSnapshots(ctx, id)
 	} else {
@@ -82,7 +83,7 @@ func (s *Server) CleanUpDeleted(ctx context.Context) error {
 			release()
 		}
 	}
-	return err
+	return errors.Join(err, s.cleanUpGroups(ctx, all))
 }
 
 func (s *Server) deleteDefinition(ctx context.Context, rd v1.ResourceDefinition) error {

@@ -117,10 +117,7 @@ func (s *Server) definitionCreator(ctx context.Context, spec volumeSpec) func(ma
 // restoreSnapshot restores a snapshot, preferably on nodes that hold it. It restores on as many
 // nodes as the class has replicas, which avoids a resync.
 func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bool, nodes nodeList) error {
-	snap, err := s.findSnapshot(ctx, spec.source.GetSnapshot().GetSnapshotId())
-	if status.Code(err) == codes.NotFound {
-		return s.downloadBackup(ctx, spec, nodes)
-	}
+	snap, err := s.sourceSnapshot(ctx, spec, nodes)
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,13 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,8 +20,15 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
+// Keys in the secret of a volume snapshot class.
+const (
+	secretEncryptionKey = "encryption-key"
+	// secretPassphrase is the master passphrase of the other cluster.
+	secretPassphrase = "passphrase"
+)
+
 // ensureRemote creates the remote for the bucket or cluster of a volume snapshot class. For an existing
-// bucket, it keeps the credentials in sync with the class.
+// bucket, it keeps the credentials and the protection in sync with the class.
 func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secrets map[string]string) error {
 	name := c.Remote.RemoteName
 	all, err := s.cfg.Client.Remotes.List(ctx)
@@ -27,16 +36,19 @@ func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secret
 		return rpcError(err, "cannot list the remotes")
 	}
 	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
+	if key, ok := secrets[secretEncryptionKey]; ok {
+		c.Remote.EncryptionKey = key + "\n" // an empty key must be rejected, not mean no encryption
+	}
 	c.Target.Token = secrets["token"]
 	c.Target.Fingerprint = secrets["fingerprint"]
-	c.Target.Passphrase = secrets["passphrase"]
+	c.Target.Passphrase = secrets[secretPassphrase]
 	if ca := secrets["ca.crt"]; ca != "" && c.Remote.CACertificate == nil {
 		c.Remote.CACertificate = &ca
 	}
 	if i := slices.IndexFunc(all.S3Remotes, func(r v1.S3Remote) bool {
 		return strings.EqualFold(r.RemoteName, name)
 	}); i >= 0 {
-		return s.updateCredentials(ctx, all.S3Remotes[i], c.Remote)
+		return s.updateRemote(ctx, all.S3Remotes[i], c.Remote)
 	}
 	if slices.ContainsFunc(all.LinstorRemotes, func(r v1.LinstorRemote) bool {
 		return strings.EqualFold(r.RemoteName, name)
@@ -56,6 +68,7 @@ func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secret
 				"and secret-key to create it; specify the secret in csi.storage.k8s.io/snapshotter-secret-name and "+
 				"-namespace", name)
 	default:
+		c.Remote.Managed = true
 		_, err = s.cfg.Client.Remotes.CreateS3(ctx, c.Remote)
 	}
 	if err != nil {
@@ -64,39 +77,69 @@ func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secret
 	return nil
 }
 
-// updateCredentials updates an existing remote with the keys and the CA certificate of its class. It never
-// changes the bucket, which holds the earlier backups.
-func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) error {
+// updateRemote updates an existing remote from its class. It never changes the bucket, which holds the earlier
+// backups.
+func (s *Server) updateRemote(ctx context.Context, have, want v1.S3Remote) error {
 	if err := checkSameLocation(have, want); err != nil {
 		return err
 	}
-	change := v1.S3Remote{
+	// The credentials come first, because a change of the encryption keys lists the bucket.
+	err := s.modifyRemote(ctx, have, "credentials", v1.S3Remote{
 		AccessKey:     want.AccessKey,
 		SecretKey:     want.SecretKey,
 		CACertificate: want.CACertificate,
 		UsePathStyle:  want.UsePathStyle,
+	})
+	if err != nil {
+		return err
 	}
+	// The secret must suffice to restore all backups in a new cluster, so the remote gets no keys besides its keys.
+	// The controller refuses to forget a key that a backup needs.
+	if have.Managed && len(have.KeyIDs) > 0 && want.EncryptionKey == "" && want.AccessKey != "" {
+		return status.Errorf(codes.InvalidArgument,
+			"volume snapshot class: remote %s is encrypted, but the secret has no %s, so its backups could not be "+
+				"restored after the loss of the cluster; add the key again, or choose another remote-name and "+
+				"s3-prefix", have.RemoteName, secretEncryptionKey)
+	}
+	change := v1.S3Remote{EncryptionKey: want.EncryptionKey, ForgetOldKeys: want.EncryptionKey != ""}
+	change.LockDays, change.AllowUnencrypted = want.LockDays, want.AllowUnencrypted
+	if have.Managed && have.AllowUnencrypted != nil && want.Bucket != "" {
+		change.AllowUnencrypted = cmp.Or(want.AllowUnencrypted, new(false))
+	}
+	return s.modifyRemote(ctx, have, "encryption-key or lock", change)
+}
+
+// modifyRemote changes one part of a remote, unless the same change has been applied to the same state.
+func (s *Server) modifyRemote(ctx context.Context, have v1.S3Remote, part string, change v1.S3Remote) error {
 	if reflect.ValueOf(change).IsZero() {
 		return nil
 	}
-	text, err := json.Marshal(change)
+	text, err := json.Marshal([]v1.S3Remote{have, change})
 	if err != nil {
-		return rpcError(err, "cannot compare the credentials of remote %s", have.RemoteName)
+		return rpcError(err, "cannot compare the %s of remote %s", part, have.RemoteName)
 	}
-	sum := sha256.Sum256(text)
-	if last, ok := s.credentialHashes.Load(have.RemoteName); ok && last == sum {
+	key, sum := have.RemoteName+"/"+part, sha256.Sum256(text)
+	if last, ok := s.credentialHashes.Load(key); ok && last == sum {
 		return nil
 	}
 	if _, err := s.cfg.Client.Remotes.ModifyS3(ctx, have.RemoteName, change); err != nil {
-		return rpcError(err, "cannot update the credentials of remote %s", have.RemoteName)
+		return rpcError(err, "cannot update the %s of remote %s", part, have.RemoteName)
 	}
-	s.credentialHashes.Store(have.RemoteName, sum)
+	s.credentialHashes.Store(key, sum)
 	return nil
 }
 
 // checkSameLocation rejects a class that describes a different bucket than the existing remote of the same
 // name. Otherwise the remote would be given the keys of another bucket.
 func checkSameLocation(have, want v1.S3Remote) error {
+	// An administrator may have created the remote with a prefix that the class does not repeat.
+	havePrefix, wantPrefix := *cmp.Or(have.Prefix, new("")), *cmp.Or(want.Prefix, new(""))
+	describesBucket := want.Prefix != nil || (have.Managed && want.Bucket != "")
+	if describesBucket && havePrefix != wantPrefix {
+		return status.Errorf(codes.InvalidArgument,
+			"volume snapshot class: parameter s3-prefix is %q, but remote %s has %q; "+
+				"use that value, or choose another remote-name", wantPrefix, have.RemoteName, havePrefix)
+	}
 	for _, p := range []struct{ name, have, want string }{
 		{"s3-endpoint", strings.TrimSuffix(have.Endpoint, "/"), strings.TrimSuffix(want.Endpoint, "/")},
 		{"s3-bucket", have.Bucket, want.Bucket},
@@ -133,4 +176,43 @@ func (s *Server) ensureClassRemote(ctx context.Context, parameters map[string]st
 		return err
 	}
 	return s.ensureRemote(ctx, c, secrets)
+}
+
+// classOfRemote returns a volume snapshot class that names a remote, and its secret. It prefers a class whose secret
+// has a passphrase. The class is nil if there is none.
+func (s *Server) classOfRemote(
+	ctx context.Context, remote string,
+) (found *class.SnapshotClass, secrets map[string]string, _ error) {
+	if s.cfg.Kube == nil {
+		return nil, nil, nil
+	}
+	all, err := s.cfg.Kube.SnapshotClasses(ctx)
+	if err != nil {
+		return nil, nil, rpcError(err, "cannot list the volume snapshot classes")
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		c, err := class.ParseSnapshotClass(all[name])
+		if err != nil || !strings.EqualFold(c.Remote.RemoteName, remote) || secrets[secretPassphrase] != "" {
+			continue
+		}
+		if secrets, err = s.cfg.Kube.SnapshotSecret(ctx, all[name]); err != nil {
+			return nil, nil, rpcError(err, "cannot get the secret of volume snapshot class %s", name)
+		}
+		found = &c
+	}
+	return found, secrets, nil
+}
+
+// recreateRemote creates a missing remote from its class. Without the remote, it is unknown whether a backup exists.
+func (s *Server) recreateRemote(ctx context.Context, remote string) error {
+	c, secrets, err := s.classOfRemote(ctx, remote)
+	if err != nil {
+		return err
+	}
+	if c == nil {
+		return status.Errorf(codes.FailedPrecondition,
+			"remote %s does not exist; create a volume snapshot class with this remote-name, or set the "+
+				"deletionPolicy of the VolumeSnapshotContent to Retain to leave the backup in its bucket", remote)
+	}
+	return s.ensureRemote(ctx, *c, secrets)
 }

@@ -7,7 +7,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/record"
 )
 
 // DefaultFS is the file system of claims that do not specify a file system.
@@ -122,15 +124,15 @@ const (
 // Properties that the driver sets on the objects it creates.
 const (
 	// propStarted is set on volumes that the driver is creating or has created.
-	propStarted = "Aux/csi-provisioning-begun-by"
+	propStarted = record.PropStarted
 	// propCompleted is set on volumes that are complete and have been returned to Kubernetes.
-	propCompleted = "Aux/csi-provisioning-completed-by"
+	propCompleted = record.PropCompleted
 	// propLegacy marks complete volumes of early driver versions, which did not set propCompleted.
 	propLegacy = "Aux/csi-volume-annotations"
 	// propDeleted is set on deleted volumes of which only snapshots remain.
-	propDeleted        = "Aux/csi-volume-deleted"
-	propClaim          = "Aux/csi.storage.k8s.io/pvc/name"
-	propClaimNamespace = "Aux/csi.storage.k8s.io/pvc/namespace"
+	propDeleted        = record.PropDeleted
+	propClaim          = v1.PropClaimName
+	propClaimNamespace = v1.PropClaimNamespace
 	propFS             = "FileSystem/Type"
 	propMkfs           = "FileSystem/MkfsParams"
 )

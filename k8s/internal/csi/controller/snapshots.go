@@ -121,37 +121,46 @@ func (s *Server) DeleteSnapshot(
 		return nil, status.Error(codes.InvalidArgument, "snapshot ID is missing")
 	}
 	h, err := handle.ParseSnapshot(r.GetSnapshotId())
+	if err != nil {
+		return &csi.DeleteSnapshotResponse{}, nil //nolint:nilerr // CSI wants success for an unknown ID
+	}
 	// Only backups in buckets are deleted. A snapshot that was shipped to another cluster belongs to that
 	// cluster.
-	if err == nil && (h.Kind == handle.S3 || h.Kind == "") {
-		if err := s.deleteBackup(ctx, h); err != nil {
-			return nil, err
-		}
+	isBase, err := s.deleteBackup(ctx, h)
+	if err == nil && !isBase {
+		err = s.deleteLocalSnapshot(ctx, r.GetSnapshotId())
 	}
-	snap, err := s.findSnapshot(ctx, r.GetSnapshotId())
-	if status.Code(err) == codes.NotFound {
-		return &csi.DeleteSnapshotResponse{}, nil
+	if err == nil && h.Kind == handle.S3 {
+		err = s.deleteLocalSnapshot(ctx, spareOf(h).String())
 	}
 	if err != nil {
 		return nil, err
 	}
+	return &csi.DeleteSnapshotResponse{}, nil
+}
+
+func (s *Server) deleteLocalSnapshot(ctx context.Context, id string) error {
+	snap, err := s.findSnapshot(ctx, id)
+	if status.Code(err) == codes.NotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
 	if isConsistencyGroup(snap.ResourceName) {
-		return nil, status.Errorf(codes.FailedPrecondition,
+		return status.Errorf(codes.FailedPrecondition,
 			"snapshot %s belongs to a consistency group; delete its VolumeGroupSnapshot", snap.Name)
 	}
 	release, err := s.busy.Acquire(snap.ResourceName)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer release()
 	if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil &&
 		!client.IsNotFound(err) {
-		return nil, rpcError(err, "cannot delete snapshot %s", snap.Name)
+		return rpcError(err, "cannot delete snapshot %s", snap.Name)
 	}
-	if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {
-		return nil, err
-	}
-	return &csi.DeleteSnapshotResponse{}, nil
+	return s.cleanUpDefinition(ctx, snap.ResourceName)
 }
 
 // cleanUpDefinition deletes the resource definition of a deleted volume once it has no snapshots or replicas

@@ -104,14 +104,18 @@ func (s *Server) chooseDestination(
 		return destination{}, err
 	}
 	nodes, localErr := spec.sourceNodes(ns, source, local)
-	isReadable := false
-	for _, n := range ns {
-		_, hasSource := pools[strings.ToLower(n.name)]
-		isReadable = isReadable || (hasSource && n.online)
-	}
-	if localErr == nil || !isReadable {
+	if localErr == nil || !ns.canRead(pools) {
 		return destination{nodes: nodes, pool: pool}, localErr
 	}
+	if to, err := s.placeCopy(ctx, spec, ns); err != nil || to.isRemote {
+		return to, err
+	}
+	return destination{}, localErr
+}
+
+// placeCopy returns the best node and pool in the requested topology for a copy of a source, or the zero value if
+// none fits.
+func (s *Server) placeCopy(ctx context.Context, spec volumeSpec, ns nodeList) (destination, error) {
 	groups := ns.candidateGroups(spec)
 	if len(groups) == 0 {
 		groups = [][]string{nil}
@@ -120,7 +124,7 @@ func (s *Server) chooseDestination(
 		var names []string
 		for _, n := range ns {
 			isListed := len(spec.class.Nodes) == 0 || containsFold(spec.class.Nodes, n.name)
-			if isListed && (group == nil || slices.Contains(group, n.name)) {
+			if n.online && isListed && (group == nil || slices.Contains(group, n.name)) {
 				names = append(names, n.name)
 			}
 		}
@@ -128,7 +132,7 @@ func (s *Server) chooseDestination(
 			return to, err
 		}
 	}
-	return destination{}, localErr
+	return destination{}, nil
 }
 
 // askPlacer returns where the controller would place a replica among some nodes, or the zero value if none fits.
