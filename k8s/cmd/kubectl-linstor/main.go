@@ -4,7 +4,9 @@
 //	kubectl linstor resource list -r pvc:shop/data-db-0
 //
 // The argument pvc:[NAMESPACE/]NAME expands to the volume of a claim, and pod:[NAMESPACE/]NAME to the volumes
-// of a pod.
+// of a pod. One command runs in the plugin itself, and restores a deleted claim from the trash:
+//
+//	kubectl linstor restore-claim shop/data-db-0
 package main
 
 import (
@@ -12,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,6 +23,13 @@ import (
 const exitConnection = 20
 
 func main() {
+	if len(os.Args) > 1 && os.Args[1] == "restore-claim" {
+		if err := restoreClaim(kubectlWithInput, os.Args[2:], os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, "kubectl linstor:", err)
+			os.Exit(1)
+		}
+		return
+	}
 	args, err := execArgs(kubectl, os.Args[1:], isTerminal())
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "kubectl linstor:", err)
@@ -38,10 +48,14 @@ func main() {
 }
 
 // kubectl runs kubectl against its current context and returns the output.
-func kubectl(args ...string) (string, error) {
-	out, err := exec.Command("kubectl", args...).Output()
+func kubectl(args ...string) (string, error) { return kubectlWithInput("", args...) }
+
+func kubectlWithInput(input string, args ...string) (string, error) {
+	c := exec.Command("kubectl", args...)
+	c.Stdin = strings.NewReader(input)
+	out, err := c.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return "", fmt.Errorf("%s", exit.Stderr)
+		return "", errors.New(strings.TrimSpace(string(out) + string(exit.Stderr)))
 	}
 	return string(out), err
 }

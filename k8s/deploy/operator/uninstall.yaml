@@ -35,6 +35,8 @@ spec:
     expression: dyn(params.metadata).?annotations.orValue({})
   - name: home
     expression: variables.notes[?'holdfast.storage/namespace'].orValue('')
+  - name: volumes
+    expression: variables.notes[?'holdfast.storage/has-volumes'].orValue('')
   # The controller deletes the chunks that it no longer needs.
   - name: needed
     expression: >-
@@ -45,11 +47,14 @@ spec:
       request.userInfo.username != 'system:serviceaccount:' + variables.home + ':linstor-controller'
   validations:
   - expression: >-
-      !variables.needed || variables.notes[?'holdfast.storage/has-volumes'].orValue('') != 'true' ||
+      !variables.needed || !(variables.volumes in ['true', 'trash']) ||
       variables.notes[?'holdfast.storage/uninstall'].orValue('') == 'true'
     reason: Forbidden
     messageExpression: >-
-      'persistent volumes of linstor.csi.linbit.com still exist and could no longer be mounted; delete them first, or override this check with:
+      (variables.volumes == 'trash' ?
+      'deleted volumes are still in the trash and would stay on the disks; destroy them with: kubectl linstor trash purge --all' :
+      'persistent volumes of linstor.csi.linbit.com still exist and could no longer be mounted; delete them first') +
+      ', or override this check with:
       kubectl annotate linstorcluster ' + params.metadata.name + ' holdfast.storage/uninstall=true'
 ---
 apiVersion: admissionregistration.k8s.io/v1

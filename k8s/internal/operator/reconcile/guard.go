@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -12,13 +13,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
 const (
 	// guardName is the name of the policy and the binding in deploy/operator/uninstall.yaml.
 	guardName      = "linstor-uninstall"
 	guardFinalizer = "holdfast.storage/volumes-exist"
+	// onlyTrash is the value of hasVolumesAnnotation while the trash has the only volumes.
+	onlyTrash = "trash"
+	// trashInterval is how often the trash is checked then, because a purge causes no event.
+	trashInterval = 10 * time.Second
 )
 
 // UninstallGuard makes Kubernetes refuse to uninstall a cluster that has volumes. An admission policy rejects
@@ -49,15 +56,37 @@ func (r *UninstallGuard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Re
 	volumesExist := slices.ContainsFunc(all.Items, func(pv corev1.PersistentVolume) bool {
 		return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver
 	})
+	state, again := strconv.FormatBool(volumesExist), reapplyInterval
+	if !volumesExist && r.hasTrash(ctx, c) {
+		state, again = onlyTrash, trashInterval
+	}
 	// Update the finalizers first. Once hasVolumesAnnotation is "false", the operator can be deleted, and
 	// nothing would remove the finalizers afterward.
-	if err := r.protectPolicy(ctx, volumesExist && c.Annotations[uninstallAnnotation] != "true"); err != nil {
+	if err := r.protectPolicy(ctx, state != "false" && c.Annotations[uninstallAnnotation] != "true"); err != nil {
 		return ctrl.Result{}, err
 	}
-	if c.Annotations[hasVolumesAnnotation] != strconv.FormatBool(volumesExist) {
-		err = r.annotate(ctx, c, hasVolumesAnnotation, strconv.FormatBool(volumesExist))
+	if c.Annotations[hasVolumesAnnotation] != state {
+		err = r.annotate(ctx, c, hasVolumesAnnotation, state)
 	}
-	return ctrl.Result{RequeueAfter: reapplyInterval}, err
+	return ctrl.Result{RequeueAfter: again}, err
+}
+
+// hasTrash reports whether deleted volumes may remain on the disks, where nothing would purge them after the
+// uninstallation. An external controller stays, and so does its trash.
+func (r *UninstallGuard) hasTrash(ctx context.Context, c *v1.LinstorCluster) bool {
+	if c.Spec.ExternalController != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, trashInterval)
+	defer cancel()
+	if s, err := r.connect(ctx, plan.ClusterRef(c)); err == nil {
+		defer s.Close()
+		if entries, err := s.Trash.List(ctx); err == nil {
+			return len(entries) > 0
+		}
+	}
+	before := c.Annotations[hasVolumesAnnotation]
+	return before == "true" || before == onlyTrash
 }
 
 func (r *UninstallGuard) protectPolicy(ctx context.Context, protect bool) error {

@@ -20,7 +20,7 @@ import (
 const (
 	// namespaceAnnotation holds the namespace of the operator that manages the cluster.
 	namespaceAnnotation = "holdfast.storage/namespace"
-	// hasVolumesAnnotation is "true" while the driver has persistent volumes.
+	// hasVolumesAnnotation is "true" while the driver has persistent volumes; see also onlyTrash.
 	hasVolumesAnnotation = "holdfast.storage/has-volumes"
 	// uninstallAnnotation is "true" if the administrator wants to uninstall even though volumes exist.
 	uninstallAnnotation = "holdfast.storage/uninstall"

@@ -155,18 +155,20 @@ func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.Lin
 	return nil
 }
 
-// ensurePassphrase sets the master passphrase if there is none yet. It fails while the controller is locked.
+// ensurePassphrase sets the master passphrase if there is none yet. It enters the passphrase if the
+// controller is locked, as it is after a recovery.
 func (r *Cluster) ensurePassphrase(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
 	st, err := s.Encryption.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot get the encryption status: %w", err)
 	}
-	if strings.EqualFold(st.Status, "locked") {
+	isLocked := strings.EqualFold(st.Status, "locked")
+	if isLocked && c.Spec.LinstorPassphraseSecret == "" {
 		return errors.New("the controller does not have the master passphrase, " +
 			"so encrypted volumes and remotes are locked; " +
 			"set linstorPassphraseSecret to a secret that has it in the key MASTER_PASSPHRASE")
 	}
-	if c.Spec.LinstorPassphraseSecret == "" || !strings.EqualFold(st.Status, "unset") {
+	if c.Spec.LinstorPassphraseSecret == "" || strings.EqualFold(st.Status, "unlocked") {
 		return nil
 	}
 	secret := &corev1.Secret{}
@@ -179,6 +181,13 @@ func (r *Cluster) ensurePassphrase(ctx context.Context, s *storage.Client, c *v1
 	passphrase := string(secret.Data["MASTER_PASSPHRASE"])
 	if passphrase == "" {
 		return fmt.Errorf("secret %s has no key MASTER_PASSPHRASE", secret.Name)
+	}
+	if isLocked {
+		if _, err := s.Encryption.Enter(ctx, passphrase); err != nil {
+			return fmt.Errorf("encrypted volumes and remotes are locked; store the master passphrase of this "+
+				"cluster in secret %s: %w", secret.Name, err)
+		}
+		return nil
 	}
 	if _, err := s.Encryption.Create(ctx, passphrase); err != nil {
 		return fmt.Errorf("cannot set the master passphrase: %w", err)
