@@ -60,8 +60,8 @@ func show(c *cli.Call, l v1.BackupList) error {
 	if c.Args.Bool("details") {
 		t.Columns("Consistency", "Key", "Locked_until", "Resource_UUID", "Resource_group")
 	}
-	showClaims := c.Args.Bool("details") &&
-		slices.ContainsFunc(slices.Collect(maps.Values(l.Linstor)), func(b v1.Backup) bool { return b.OriginClaim != "" })
+	hasClaim := func(b v1.Backup) bool { return b.OriginClaim != "" }
+	showClaims := c.Args.Bool("details") && slices.ContainsFunc(slices.Collect(maps.Values(l.Linstor)), hasClaim)
 	if showClaims {
 		t.Columns("Claim")
 	}

@@ -107,7 +107,8 @@ func (s *Server) startDownload(ctx context.Context, remote string, in v1.BackupR
 		if classErr != nil {
 			return classErr
 		}
-		if in.Passphrase = secrets[secretPassphrase]; in.Passphrase != "" {
+		in.Passphrase = secrets[secretPassphrase]
+		if in.Passphrase != "" {
 			_, err = s.cfg.Client.Backups.Restore(ctx, remote, in)
 		}
 	}
