@@ -15,11 +15,11 @@ if ldd "$busybox" >/dev/null 2>&1; then echo "$busybox is not static; install th
 rm -rf "$out/root"
 install -D "$busybox" "$out/root/bin/busybox"
 install -d -m 1777 "$out/root/tmp"
-for applet in $("$busybox" --list | grep -vx 'busybox\|dd'); do ln -s busybox "$out/root/bin/$applet"; done
+for applet in $("$busybox" --list | grep -vx 'busybox\|dd\|sh'); do ln -s busybox "$out/root/bin/$applet"; done
 tar -C "$out/root" -cf "$out/root.tar" bin tmp
-# The specs use flags of dd that only GNU's has.
-mapfile -t dd < <(echo /usr/bin/dd; ldd /usr/bin/dd | grep -o '/[^ ]*')
+# The specs use flags that only GNU's dd has, and BusyBox's shell would prefer its own dd.
+mapfile -t files < <(echo /usr/bin/dd; echo /bin/sh; ldd /usr/bin/dd | grep -o '/[^ ]*')
 for name in pause:3.10.1 e2e-test-images/{agnhost:2.56,busybox:1.37.0-1,jessie-dnsutils:1.7,nginx:1.14-4}; do
-  "$BIN/image" wrap -name "registry.k8s.io/$name" -base "$out/root.tar" -out "$out/partial" "$out/standin" "${dd[@]}"
+  "$BIN/image" wrap -name "registry.k8s.io/$name" -base "$out/root.tar" -out "$out/partial" "$out/standin" "${files[@]}"
 done
 mv "$out/partial" "$out/images"

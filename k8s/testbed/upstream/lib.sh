@@ -6,6 +6,8 @@
 upstream_suite() {
   local report=$BED/upstream.json passed
   sed "s/SINGLE_NODE/$1/" upstream/driver.yaml >"$BED/driver.yaml"
+  # With topology keys, the suite moves a volume only between nodes that have the same values, which no two nodes do.
+  $1 || sed -i /TopologyKeys/d "$BED/driver.yaml"
   k apply -f - >/dev/null <<X
 ---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: upstream}, provisioner: linstor.csi.linbit.com,
