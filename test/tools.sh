@@ -48,7 +48,7 @@ needs() {
 			echo root kubernetes "$file_systems" mmdebstrap=mmdebstrap etcd=etcd-server containerd=containerd runc=runc \
 				nft=nftables ganesha.nfsd=nfs-ganesha '/usr/lib/*/ganesha/libfsalvfs.so=nfs-ganesha-vfs' nfs-cat=libnfs-utils \
 				/usr/lib/cni/bridge=containernetworking-plugins curl=curl socat=socat ip=iproute2 openssl=openssl \
-				docker-registry=docker-registry python3=python3 jq=jq busybox=busybox-static
+				docker-registry=docker-registry python3=python3 jq=jq busybox=busybox-static zstd=zstd
 			;;
 		k8s-lab) needs k8s-test lab ;;
 		*)

@@ -2,6 +2,7 @@
 # Helpers for the testbed scripts, which run in this directory. BIN and BED are as in bed.sh.
 ns=linbit-sds
 testbed=$PWD
+. "$testbed/s3.sh"
 registry=10.77.0.1:5000/storage
 wait_timeout=${WAIT_TIMEOUT:-300} # timeout of every wait, in seconds
 k() { "$testbed/bed.sh" k "$@"; }
@@ -11,6 +12,9 @@ step() { printf '%4ds  %s\n' "$SECONDS" "$*"; }
 fail() { echo "FAIL k8s-test: $*" >&2; exit 1; }
 await() { k wait --timeout="${wait_timeout}s" "$@" >/dev/null; }
 node_of() { k get pod "$@" -o jsonpath='{.spec.nodeName}'; }
+volume_of() { k get pvc "$1" -o jsonpath='{.spec.volumeName}'; }
+events() { k get events --field-selector "involvedObject.name=$1" -o jsonpath='{.items[*].message}'; }
+plugin() { KUBECONFIG=$BED/admin.conf PATH=$BIN:$testbed/../../bin:$PATH "$testbed/bed.sh" in 1 kubectl linstor "$@"; }
 
 # until_ok COMMAND…: repeats a command until it succeeds.
 until_ok() {
@@ -58,7 +62,7 @@ claim() {
 }
 
 # certificate NAME FLAGS…: writes NAME.crt and NAME.key into BED.
-certificate() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$BED/$1.key" -out "$BED/$1.crt" "${@:2}" 2>/dev/null; }
+certificate() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${1##*/}" -keyout "$BED/$1.key" -out "$BED/$1.crt" "${@:2}" 2>/dev/null; }
 
 install_snapshot_controller() {
   local module
@@ -76,4 +80,10 @@ install_with_kustomize() {
   storage_ready n1 n2 n3
   await -n "$ns" pods --all --for=condition=Ready
   await linstorcluster/linstorcluster --for=condition=Available
+}
+
+# disks_are_empty checks that the file pools of the nodes n1 to n3 have no volumes or snapshots.
+disks_are_empty() {
+  local n
+  for n in 1 2 3; do shows '^$' ./bed.sh in $n find /var/lib/linstor-pools -type f -size +64k || return; done
 }

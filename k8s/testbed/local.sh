@@ -63,9 +63,13 @@ k delete pods,volumesnapshots --all --timeout="${wait_timeout}s" >/dev/null
 k delete --raw /api/v1/namespaces/default/persistentvolumeclaims >/dev/null
 nothing_left() { [ "$(linstor -m resource-definition list | tr -d ' \n')" = "[[]]" ]; }
 until_ok nothing_left
-step "uninstalling was refused while volumes existed, and deleting them left nothing behind"
+until_ok shows 'No resources' k get pv,volumeattachments,volumesnapshotcontents
+plugin trash purge --all --yes >/dev/null
+until_ok disks_are_empty
+no_groups_left() { [[ $(linstor resource-group list) != *sc-* ]]; }
+until_ok no_groups_left
+step "uninstalling was refused while volumes existed; deleting them and emptying the trash left nothing behind"
 
-until_ok shows 'No resources' k get pv
 ./idle.sh
 step "an idle cluster sends almost no requests"
 

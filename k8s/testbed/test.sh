@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# test.sh [local] [replicated] [upstream] [lab] [lab-upstream] [PAGE]: runs each scenario on a new, real Kubernetes cluster on this host.
+# test.sh [local] [operations] [replicated] [upstream] [lab] [lab-upstream] [PAGE]: runs each scenario on a new, real Kubernetes cluster on this host.
 # PAGE, such as howto-kubernetes, runs the commands of a page of the documentation; see pages/.
 # test.sh --list TARGET prints the scenarios of the make target k8s-test or k8s-lab.
 # BIN and BED are as in build.sh and bed.sh. KEEP=1 leaves the last cluster running.
 set -euo pipefail
 cd "$(dirname "$0")"
 case "$*" in
-'--list k8s-test') exec echo local replicated upstream howto-kubernetes howto-kubernetes-manifests ;;
+'--list k8s-test') exec echo local operations replicated upstream howto-kubernetes howto-kubernetes-manifests ;;
 '--list k8s-lab') exec echo tutorials-kubernetes lab ;;
 '') sed -n '2,5s/^# //p' test.sh >&2; exit 2 ;;
 esac

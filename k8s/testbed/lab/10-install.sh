@@ -10,7 +10,7 @@ install_snapshot_controller
 vm n4 'mkfs.ext4 -q /dev/vdc'
 helm repo add --force-update linstor http://10.77.0.1:8080 >/dev/null
 helm install --create-namespace linstor-operator linstor/linstor-operator --devel --wait >/dev/null
-k create secret generic -n "$ns" linstor-passphrase --from-literal MASTER_PASSPHRASE=only-for-tests >/dev/null
+k create secret generic -n "$ns" linstor-passphrase --from-literal "MASTER_PASSPHRASE=${passphrase:-only-for-tests}" >/dev/null
 helm install linbit-sds linstor/linbit-sds --devel -f lab/values.yaml >/dev/null
 storage_ready n1 n2 n3
 until_ok shows '/dev/vdc.*ext4' condition linstorsatellite/n4 Configured

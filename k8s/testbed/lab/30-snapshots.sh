@@ -17,18 +17,12 @@ is_encrypted converted
 k delete pod,pvc restored converted --wait=false >/dev/null
 step "a snapshot of the frozen file system has all synced records, also when it is restored into an encrypted class"
 
-certificate ca
-certificate s3 -CA "$BED/ca.crt" -CAkey "$BED/ca.key" -addext subjectAltName=IP:10.77.0.1
-mkdir -p "$BED/s3/backups"
-ROOT_ACCESS_KEY=admin ROOT_SECRET_KEY=only-for-tests daemon s3 "$BIN/versitygw" --region us-west-2 --port 10.77.0.1:7070 \
-  --cert "$BED/s3.crt" --key "$BED/s3.key" posix "$BED/s3"
-k create secret generic -n "$ns" s3-access --from-literal access-key=admin --from-literal secret-key=only-for-tests --from-file "$BED/ca.crt" >/dev/null
-k apply -f lab/offsite.yaml >/dev/null
+start_s3
+create_s3_secret
+k apply -f offsite.yaml >/dev/null
 synced=$(acknowledged jenkins)
 snapshot offsite data-jenkins-0 offsite
-# Without the snapshot in the cluster, the restore has to download the backup.
-content=$(k get volumesnapshot offsite -o jsonpath='{.status.boundVolumeSnapshotContentName}')
-linstor snapshot delete "$(volume_of data-jenkins-0)" "snapshot-${content#snapcontent-}" >/dev/null
+delete_local_snapshot offsite data-jenkins-0
 restore downloaded offsite $replicated jenkins
 has_records downloaded "$synced"
 until_ok in_sync n2 "$(volume_of downloaded)" 3

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Finally, every writer verifies its records, and the replicas are compared on the disks.
+# Every writer verifies its records, and the replicas are compared on the disks.
 for name in $(k get statefulsets -o jsonpath='{.items[*].metadata.name}'); do
   synced=$(acknowledged "$name")
   k delete pod "$name-0" >/dev/null

@@ -4,9 +4,7 @@
 replicated=linstor-csi-lvm-thin-r3
 
 vm() { lab/vms.sh in "${1#n}" "$2"; }
-volume_of() { k get pvc "$1" -o jsonpath='{.spec.volumeName}'; }
 condition() { k get "$1" -o jsonpath="{.status.conditions[?(@.type==\"$2\")].message}"; }
-events() { k get events --field-selector "involvedObject.name=$1" -o jsonpath='{.items[*].message}'; }
 
 # push BUILD IMAGE…: uploads images of the build "old" or "new".
 push() {
@@ -71,13 +69,6 @@ spec:
   containers: [{name: ledger, image: "localhost/ledger:1", args: [/data/ledger, $4], volumeMounts: [{name: data, mountPath: /data}]}]
   volumes: [{name: data, persistentVolumeClaim: {claimName: $1, readOnly: true}}]
 X
-}
-
-# snapshot NAME CLAIM CLASS: takes a snapshot and waits until it is ready.
-snapshot() {
-  k apply -f - >/dev/null <<<"{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshot, metadata: {name: $1},
-    spec: {volumeSnapshotClassName: $3, source: {persistentVolumeClaimName: $2}}}"
-  await "volumesnapshot/$1" --for=jsonpath='{.status.readyToUse}'=true
 }
 
 # in_sync NODE VOLUME REPLICAS: checks that DRBD on the node sees that many UpToDate replicas.

@@ -6,7 +6,7 @@ deletionPolicy: Delete
 parameters:
   snap.linstor.csi.linbit.com/type: S3
   snap.linstor.csi.linbit.com/remote-name: offsite
-  snap.linstor.csi.linbit.com/allow-incremental: "false"
+  snap.linstor.csi.linbit.com/allow-incremental: "true"
   snap.linstor.csi.linbit.com/s3-endpoint: https://10.77.0.1:7070
   snap.linstor.csi.linbit.com/s3-bucket: backups
   snap.linstor.csi.linbit.com/s3-signing-region: us-west-2
