@@ -32,6 +32,8 @@ type Node struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Maintenance is set while the node is in maintenance mode.
 	Maintenance bool `json:"maintenance,omitempty"`
+	// MaintenanceOwner names the program that manages the maintenance mode. It is empty if a user has entered it.
+	MaintenanceOwner string `json:"maintenance_owner,omitempty"`
 	// Unauthenticated reports that the satellite does not use TLS, and therefore accepts instructions from
 	// any client.
 	Unauthenticated bool `json:"unauthenticated,omitempty"`

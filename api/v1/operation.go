@@ -51,5 +51,9 @@ type Operation struct {
 // background. Its value is the name of the new resource.
 const RefCopyTarget = "CopyTarget"
 
+// RefSnapshotAlsoOn is the key in ObjRefs of the warning that a snapshot remains on an evacuating node. Its value is
+// an online node that has the same data and keeps it.
+const RefSnapshotAlsoOn = "SnapshotAlsoOn"
+
 // RefInProgress is the key in ApiCallRc.ObjRefs that marks a warning about a change that the nodes are still making.
 const RefInProgress = "InProgress"

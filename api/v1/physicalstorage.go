@@ -48,4 +48,7 @@ type PhysicalStorageCreate struct {
 	VGCreateArguments    []string                          `json:"vg_create_arguments,omitempty"`
 	LVCreateArguments    []string                          `json:"lv_create_arguments,omitempty"`
 	ZpoolCreateArguments []string                          `json:"zpool_create_arguments,omitempty"`
+	// Extend adds the unused devices among DevicePaths to an existing pool. DevicePaths must also list all devices
+	// that the pool has. It is a Holdfast extension.
+	Extend bool `json:"extend,omitempty"`
 }

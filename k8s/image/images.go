@@ -87,7 +87,7 @@ func satelliteTools() []string {
 		"lvresize", "lvs", "make-bcache", "mkdir", "mkfs.ext4", "mkfs.xfs", "modinfo", "modprobe", "mount", "mv",
 		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee",
 		"blkdiscard", "env", "fstrim", "smartctl", "test", "timeout", "thin_check",
-		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgs", "wipefs",
-		"xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
+		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgextend", "vgs",
+		"wipefs", "xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
 	}
 }

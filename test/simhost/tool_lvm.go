@@ -75,7 +75,7 @@ func NewLVM(m *Machine) *LVM {
 	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{
 		"lvs": l.lvsTool, "vgs": l.vgsTool, "pvs": l.pvsTool, "lvcreate": l.lvcreate, "lvremove": l.lvremove,
 		"lvchange": l.lvchange, "lvextend": l.lvextend, "vgcreate": l.vgcreate, "lvm": l.version,
-		"lvrename": l.lvrename,
+		"lvrename": l.lvrename, "vgextend": l.vgextend,
 	} {
 		m.Register(name, func(_ *Machine, c hostio.Cmd) hostio.Result { return t(c) })
 	}
@@ -109,11 +109,15 @@ func (l *LVM) addVG(name string, tags, disks []string) error {
 		if d == nil {
 			return fmt.Errorf("add volume group %s: no device %s", name, p)
 		}
-		d.Content.Set("lvm", name)
-		g.pvs = append(g.pvs, &physVol{path: d.Path, totalExtents: (d.SizeBytes - 1<<20) / extentBytes})
+		g.addPV(d)
 	}
 	l.vgs[name] = g
 	return nil
+}
+
+func (g *volGroup) addPV(d *Device) {
+	d.Content.Set("lvm", g.name)
+	g.pvs = append(g.pvs, &physVol{path: d.Path, totalExtents: (d.SizeBytes - 1<<20) / extentBytes})
 }
 
 // AddThinPool creates a thin pool that uses all free space of a volume group, apart from the pool's metadata

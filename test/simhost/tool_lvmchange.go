@@ -315,7 +315,7 @@ func (l *LVM) lvchange(c hostio.Cmd) hostio.Result {
 }
 
 func (l *LVM) lvextend(c hostio.Cmd) hostio.Result {
-	o, bad := lvmArgs(c, "size:")
+	o, bad := lvmArgs(c, "size:", "stripes:")
 	if bad != nil {
 		return *bad
 	}
@@ -361,22 +361,8 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 	if l.vgs[name] != nil {
 		return fail(5, "  A volume group called %s already exists.", name)
 	}
-	for _, p := range o.args[1:] {
-		d := l.m.findDevice(p)
-		switch {
-		case d == nil:
-			return fail(5, "  No device found for %s.", p)
-		case d.content().Get("lvm") != "":
-			return fail(5, "  Physical volume '%s' is already in volume group '%s'", p, d.content().Get("lvm"))
-		case fsType(d) != "":
-			return fail(5, "WARNING: %s signature detected on %s at offset 1080. Wipe it? [y/n]: [n]\n"+
-				"  Aborted wiping of %s.\n  1 existing signature left on the device.", fsType(d), p, fsType(d))
-		case d.content().Get(KeyPartitionTable) != "":
-			return fail(5, "WARNING: %s signature detected on %s at offset 510. Wipe it? [y/n]: [n]\n"+
-				"  Aborted wiping of %s.\n  1 existing signature left on the device.", "dos", p, "dos")
-		case d.isOpen():
-			return fail(5, "  Can't open %s exclusively.  Mounted filesystem?", p)
-		}
+	if r := l.checkEmpty(o.args[1:]); r.ExitCode != 0 {
+		return r
 	}
 	if err := l.addVG(name, tagList(o), o.args[1:]); err != nil {
 		return fail(5, "  %v", err)
@@ -414,4 +400,45 @@ func (l *LVM) lvrename(c hostio.Cmd) hostio.Result {
 	v.name, v.vg.lvs[name] = name, v
 	l.m.noteChange()
 	return ok("")
+}
+
+// checkEmpty fails as LVM does for devices that cannot become physical volumes.
+func (l *LVM) checkEmpty(disks []string) hostio.Result {
+	for _, p := range disks {
+		d := l.m.findDevice(p)
+		switch {
+		case d == nil:
+			return fail(5, "  No device found for %s.", p)
+		case d.content().Get("lvm") != "":
+			return fail(5, "  Physical volume '%s' is already in volume group '%s'", p, d.content().Get("lvm"))
+		case fsType(d) != "":
+			return fail(5, "WARNING: %s signature detected on %s at offset 1080. Wipe it? [y/n]: [n]\n"+
+				"  Aborted wiping of %s.\n  1 existing signature left on the device.", fsType(d), p, fsType(d))
+		case d.content().Get(KeyPartitionTable) != "":
+			return fail(5, "WARNING: %s signature detected on %s at offset 510. Wipe it? [y/n]: [n]\n"+
+				"  Aborted wiping of %s.\n  1 existing signature left on the device.", "dos", p, "dos")
+		case d.isOpen():
+			return fail(5, "  Can't open %s exclusively.  Mounted filesystem?", p)
+		}
+	}
+	return ok("")
+}
+
+func (l *LVM) vgextend(c hostio.Cmd) hostio.Result {
+	o, bad := lvmArgs(c)
+	if bad != nil {
+		return *bad
+	}
+	if len(o.args) < 2 || o.has("yes") || l.vgs[o.args[0]] == nil {
+		return notModeled(c, "no devices, a missing group, or --yes")
+	}
+	if r := l.checkEmpty(o.args[1:]); r.ExitCode != 0 {
+		return r
+	}
+	g := l.vgs[o.args[0]]
+	for _, p := range o.args[1:] {
+		g.addPV(l.m.findDevice(p))
+	}
+	l.m.noteChange()
+	return ok("  Volume group %q successfully extended\n", g.name)
 }

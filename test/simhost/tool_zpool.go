@@ -19,6 +19,8 @@ func (z *ZFS) zpool(c hostio.Cmd) hostio.Result {
 		return ok("")
 	case "create":
 		return z.createPool(sub)
+	case "add":
+		return z.addToPool(sub)
 	}
 	return notModeled(c, "subcommand")
 }
@@ -95,6 +97,28 @@ func (z *ZFS) createPool(c hostio.Cmd) hostio.Result {
 	}
 	if err := z.addPool(name, map[string]string{key: value}, disks); err != nil {
 		return fail(1, "cannot create '%s': %v", name, err)
+	}
+	z.m.noteChange()
+	return ok("")
+}
+
+func (z *ZFS) addToPool(c hostio.Cmd) hostio.Result {
+	o, bad := parseArgs(c)
+	if bad != nil {
+		return *bad
+	}
+	if len(o.args) < 2 || z.pools[o.args[0]] == nil {
+		return notModeled(c, "no disks, or a missing pool")
+	}
+	p := z.pools[o.args[0]]
+	for _, path := range o.args[1:] {
+		d := z.m.findDevice(path)
+		if d == nil || d.isOpen() || fsType(d) != "" {
+			return fail(1, "invalid vdev specification")
+		}
+		d.Content.Set("zfs", p.name)
+		p.size += d.SizeBytes
+		p.disks = append(p.disks, d.Path)
 	}
 	z.m.noteChange()
 	return ok("")

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -15,6 +16,9 @@ type BlockDevice struct {
 	// partitions.
 	Aliases []string
 }
+
+// HasPath reports whether a path belongs to the device.
+func (d BlockDevice) HasPath(p string) bool { return p == d.Path || slices.Contains(d.Aliases, p) }
 
 // DevicePool describes a pool to create from entire block devices.
 type DevicePool struct {
@@ -57,4 +61,7 @@ type PoolCreator interface {
 	// PlanDevicePool returns the steps that create the pool or complete a creation that a crash interrupted.
 	// It returns no steps if the pool is complete, and has no side effects.
 	PlanDevicePool(want DevicePool, have DevicePoolState) ([]Step, error)
+	// PlanExtension returns the next steps that add devices to an existing pool and make their space usable. want
+	// lists all devices, and added those that the pool does not have yet. It has no side effects.
+	PlanExtension(want DevicePool, added []string, have DevicePoolState) ([]Step, error)
 }

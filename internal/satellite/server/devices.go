@@ -48,13 +48,13 @@ func (d deviceHandler) ListOrCreate(ctx context.Context, req wire.PhysicalReques
 		}
 		for _, s := range steps {
 			if err := provider.Execute(ctx, d.host, s); err != nil {
-				return out, apierror.New(v1.FailUnknownError, "Failed to create the device pool: %s.", s.Why).
+				return out, apierror.New(v1.FailUnknownError, "Failed to set up the device pool: %s.", s.Why).
 					Because("%v", err).Detail("%s", s.String()).
 					Fix("Fix the cause and run the command again. It resumes where it stopped.").Wrap(err)
 			}
 		}
 	}
-	return out, apierror.New(v1.FailUnknownError, "Failed to create the device pool.").
+	return out, apierror.New(v1.FailUnknownError, "Failed to set up the device pool.").
 		Because("the commands that create the pool reported success, but the pool is still incomplete").
 		Fix("Check the devices and the volume group or ZFS pool on the node, for example with lsblk.")
 }

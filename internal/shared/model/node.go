@@ -72,6 +72,8 @@ type Maintenance struct {
 	Operation string
 	// Session identifies the satellite process that was running when the mode was entered.
 	Session string `json:",omitempty"`
+	// Owner names the program that manages the mode; empty if a user has entered it.
+	Owner string `json:",omitempty"`
 }
 
 // InMaintenance reports whether a node is in maintenance mode.

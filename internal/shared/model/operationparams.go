@@ -40,8 +40,9 @@ type GatewayParams struct{ Kind, ID, Goal string }
 
 // MaintenanceParams belongs to the start or the end of a node's maintenance.
 type MaintenanceParams struct {
-	Force        bool `json:",omitempty"`
-	AfterRestart bool `json:",omitempty"`
+	Force            bool `json:",omitempty"`
+	AfterRestart     bool `json:",omitempty"`
+	StopUnreplicated bool `json:",omitempty"`
 	// Services lists the resources whose services have to run elsewhere.
 	Services []string `json:",omitempty"`
 	// ReadySince is when a restarted node became ready.

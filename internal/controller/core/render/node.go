@@ -23,7 +23,9 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	}
 	st, ok := w.NodeStatus.Get(n.Name)
 	out.ConnectionStatus = string(connectionState(n, st, ok))
-	out.Maintenance = n.Maintenance != nil
+	if n.Maintenance != nil {
+		out.Maintenance, out.MaintenanceOwner = true, n.Maintenance.Owner
+	}
 	out.Quarantined = ok && st.State == model.ConnQuarantined
 	if ok && st.Host != nil {
 		out.StorageProviders, out.ResourceLayers = st.Host.Providers, st.Host.Layers

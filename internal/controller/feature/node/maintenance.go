@@ -33,6 +33,9 @@ func enterMaintenance(tx *model.Tx, r *route.Request, in *v1.MaintenanceEnter) (
 	if err != nil {
 		return nil, err
 	}
+	if id == "" {
+		return append(warnings, apicall.Info(v1.InfoNoop, "Node '"+n.Name+"' is in maintenance mode already.")), nil
+	}
 	return append(maintenanceReply(n, id, "is entering maintenance mode; its services move to other nodes."),
 		warnings...), nil
 }
@@ -44,6 +47,10 @@ func exitMaintenance(tx *model.Tx, r *route.Request, in *v1.MaintenanceExit) ([]
 	}
 	if n.Maintenance == nil {
 		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "Node '"+n.Name+"' is not in maintenance mode.")}, nil
+	}
+	if in.Owner != "" && in.Owner != n.Maintenance.Owner {
+		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop,
+			"Node '"+n.Name+"' stays in maintenance mode, which has another owner.")}, nil
 	}
 	id, err := maintenance.Exit(tx, n, *in)
 	if err != nil {

@@ -113,3 +113,79 @@ func TestTargetMoves(t *testing.T) {
 		expectServedBy("n2")
 	})
 }
+
+func TestMaintenanceWithOwner(t *testing.T) {
+	run(t, "three", func(c fixture) {
+		in, out := v1.MaintenanceEnter{Owner: "robot"}, v1.MaintenanceExit{Owner: "robot", Force: true}
+		expectMode := func(owner string) {
+			t.Helper()
+			time.Sleep(5 * time.Second)
+			if n := cluster.Get[v1.Node](c, "/v1/nodes/n1"); !n.Maintenance || n.MaintenanceOwner != owner {
+				t.Fatalf("maintenance is %t with owner %q, want owner %q", n.Maintenance, n.MaintenanceOwner, owner)
+			}
+		}
+		c.Must("POST", enter("n1"), in)
+		c.Must("POST", enter("n1"), in)
+		expectMode("robot")
+
+		// Entering again supersedes a pending exit.
+		c.Must("POST", exit("n1"), v1.MaintenanceExit{AfterRestart: true})
+		c.Must("POST", enter("n1"), in)
+		c.Reboot("n1")
+		time.Sleep(2 * time.Minute)
+		expectMode("robot")
+
+		c.Must("POST", enter("n1"), nil)
+		c.Must("POST", enter("n1"), in)
+		c.Must("POST", exit("n1"), out)
+		expectMode("")
+
+		c.PowerOff("n3")
+		time.Sleep(time.Minute)
+		c.ExpectRejected("POST", enter("n1"), in, "resource 'data' would")
+	})
+}
+
+// Without the wait of a regular exit, the risk alone keeps the next node in service until the resync has ended.
+func TestNextNodeWaitsAfterForcedExit(t *testing.T) {
+	for _, group := range []string{"two", "three"} {
+		run(t, group, func(c fixture) {
+			in := v1.MaintenanceEnter{Owner: "robot", StopUnreplicated: true}
+			c.Must("POST", enter("n1"), in)
+			c.PowerOff("n1")
+			time.Sleep(time.Minute)
+			c.WriteData("n2", "new")
+			c.Must("POST", exit("n1"), v1.MaintenanceExit{Owner: "robot", Force: true})
+			time.Sleep(time.Second)
+			c.ExpectRejected("POST", enter("n2"), in, "resource 'data' would")
+			c.PowerOn("n1")
+			for range 6000 {
+				if status, _ := c.Call("POST", enter("n2"), in); status < 400 {
+					break
+				}
+				time.Sleep(10 * time.Millisecond)
+			}
+			if !cluster.Get[v1.Node](c, "/v1/nodes/n2").Maintenance {
+				t.Fatal("n2 was never accepted")
+			}
+			c.PowerOff("n2")
+			time.Sleep(time.Minute)
+			c.ExpectReads("new", "n1")
+		})
+	}
+}
+
+func TestStopUnreplicated(t *testing.T) {
+	run(t, "three", func(c fixture) {
+		c.DefineResource("single", nil)
+		c.Must("POST", "/v1/resource-definitions/single/resources/n1", clustertest.ReplicaRequest("n1", "pool"))
+		c.Must("POST", "/v1/resource-definitions/single/resources/n2/make-available", v1.ResourceMakeAvailable{})
+		time.Sleep(10 * time.Second)
+		in := v1.MaintenanceEnter{StopUnreplicated: true}
+		c.ExpectRejected("POST", enter("n1"), in, "resource 'single' would")
+		c.Must("DELETE", "/v1/resource-definitions/single/resources/n2", nil)
+		c.ExpectRejected("POST", enter("n1"), nil, "resource 'single' would")
+		c.Must("POST", enter("n1"), in)
+		c.expect(time.Second, v1.OperationSucceeded)
+	})
+}

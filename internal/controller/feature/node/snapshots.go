@@ -39,6 +39,8 @@ func evacuateSnapshots(tx *model.Tx, node string) {
 			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s %s', "+
 				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, options, node) +
 				rc.Correction
+		} else if other := lastingCopy(tx.World, s); other != "" {
+			rc.ObjRefs[v1.RefSnapshotAlsoOn] = other
 		}
 		tx.Note(rc)
 	}
@@ -78,9 +80,22 @@ func warnLostSnapshots(tx *model.Tx, node string) {
 func isOnlyOn(w *model.World, s *model.SnapshotDefinition, node string) bool {
 	return replica.UnreplicatedSnapshotNodes(s) != nil ||
 		!slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
-			complete := n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n)
-			return complete && model.Key(n.Node) != model.Key(node)
+			return isComplete(w, s, n) && model.Key(n.Node) != model.Key(node)
 		})
+}
+
+func isComplete(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) bool {
+	return n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n)
+}
+
+// lastingCopy returns an online node that has a trusted copy of a snapshot and stays in the cluster, or "".
+func lastingCopy(w *model.World, s *model.SnapshotDefinition) string {
+	for _, n := range s.Nodes {
+		if isComplete(w, s, n) && n.Suspicion == "" && w.Online(n.Node) && !replica.IsNodeVacating(w, n.Node) {
+			return n.Node
+		}
+	}
+	return ""
 }
 
 func snapshotRefs(s *model.SnapshotDefinition, node string) map[string]string {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 func queued() *replica.Blocker { return &replica.Blocker{IsQueued: true} }
@@ -197,12 +198,23 @@ func checkReleasable(w *model.World, c change, r *model.Resource) *replica.Block
 		return b
 	}
 	if !c.ByPolicy {
-		return replica.Blocked(cmp.Or(offline(w, r.Node), poolProblem(w, c.From)), "")
+		return cmp.Or(replica.Blocked(cmp.Or(offline(w, r.Node), poolProblem(w, c.From)), ""), checkConsumer(w, c, r))
 	}
 	if replica.IsInUse(w, r) {
 		return replica.Blocked("it is in use", fixInUse)
 	}
 	return nil
+}
+
+// checkConsumer keeps the disk of an application that needs it on its own node. A disk that has failed is of no use
+// to it, and one that only changes its pool comes back.
+func checkConsumer(w *model.World, c change, r *model.Resource) *replica.Blocker {
+	if !prop.IsTrue(c.d.Props[prop.KeyLocalAccess]) || c.KeepsAccess || !replica.IsInUse(w, r) ||
+		replica.HasFailedDisk(w, r) {
+		return nil
+	}
+	return replica.Blocked("it is in use on node '"+r.Node+"' by an application that needs a local disk ("+
+		prop.KeyLocalAccess+"); move or stop that application", fixInUse)
 }
 
 // checkWitness checks that a resource still survives the loss of a zone without a diskless replica.

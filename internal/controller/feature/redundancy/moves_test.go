@@ -316,3 +316,24 @@ func TestEvacuationAndEvictionShareTheLimit(t *testing.T) {
 		})
 	}
 }
+
+func TestDrainWaitsForLocalConsumer(t *testing.T) {
+	run(t, 4, func(c *fixture) {
+		c.Must("PUT", "/v1/resource-definitions/data",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{prop.KeyLocalAccess: "true"}})
+		c.HoldOpen("n1")
+		c.Must("POST", drainPath, nil)
+		time.Sleep(5 * time.Minute)
+		if op := c.operation("drain"); !strings.Contains(op.Phase, "needs a local disk") {
+			t.Errorf("the drain does not say why it waits: %+v", op)
+		}
+		if disk := c.Node("n1").DRBD.Inspect("data", 0).Disk; disk != "UpToDate" {
+			t.Fatalf("the disk of the consumer is %s", disk)
+		}
+		if err := c.Node("n1").Machine.Release(clustertest.DRBDDevice); err != nil {
+			t.Fatal(err)
+		}
+		c.await("drain", v1.OperationSucceeded, 3)
+		c.expectImages("n2/pool n3/pool n4/pool")
+	})
+}

@@ -67,6 +67,9 @@ func (*Provider) ScanDevicePool(
 		s.Notes = map[string]string{noteThin: "other"}
 		if l.isThinPool() {
 			s.Notes[noteThin] = "pool"
+			if kib := grownSizeKiB(g, l); kib > 0 {
+				s.Notes[noteGrownSize] = formatKiB(kib)
+			}
 		}
 	}
 	return s, nil

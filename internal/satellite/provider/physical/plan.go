@@ -131,6 +131,10 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o ObservedState) ([]p
 	if want.Args, err = splitArgs(req); err != nil {
 		return nil, err
 	}
+	if req.Extend && !o.Pool.Exists {
+		return nil, apierror.New(v1.FailInvalidRequest, "cannot extend device pool %s", want.Name).
+			Because("the node does not have it").Fix("Check that its disks are attached, and that it is imported.")
+	}
 	createdEarlier := o.Pool.Exists && o.Pool.Owned
 	taken := map[string]string{}
 	for _, p := range req.DevicePaths {
@@ -149,6 +153,9 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o ObservedState) ([]p
 		want.Devices = append(want.Devices, provider.BlockDevice{Path: p, SizeBytes: d.SizeBytes,
 			Aliases: append([]string{d.Path}, d.Children...)})
 	}
+	if req.Extend {
+		return planExtension(creator, want, o)
+	}
 	if createdEarlier {
 		if err := checkSameDevices(want, o.Pool); err != nil {
 			return nil, err
@@ -157,12 +164,37 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o ObservedState) ([]p
 	return creator.PlanDevicePool(want, o.Pool)
 }
 
+// planExtension adds the devices that the pool does not have. The request must list all others, which proves that it
+// means this pool, and that the names of the devices have not changed.
+func planExtension(creator provider.PoolCreator, want provider.DevicePool, o ObservedState) ([]provider.Step, error) {
+	var added []string
+	unlisted := slices.Clone(o.Pool.Devices)
+	for _, d := range want.Devices {
+		n := len(unlisted)
+		unlisted = slices.DeleteFunc(unlisted, d.HasPath)
+		if len(unlisted) == n {
+			added = append(added, d.Path)
+		}
+	}
+	if len(unlisted) > 0 {
+		return nil, apierror.New(v1.FailInvalidRequest, "cannot change the devices of pool %s", want.Name).
+			Because("it has the unlisted devices %s, and Holdfast removes no device", strings.Join(unlisted, ", ")).
+			Fix("List them too, preferably as /dev/disk/by-id/NAME, or remove them on the node with LVM or ZFS.")
+	}
+	for _, p := range added {
+		if d := o.find(p); !d.IsUnused() {
+			return nil, unavailableDeviceError(p, d)
+		}
+	}
+	return creator.PlanExtension(want, added, o.Pool)
+}
+
 // checkSameDevices rejects an existing pool that consists of different devices.
 func checkSameDevices(want provider.DevicePool, have provider.DevicePoolState) error {
 	rest := slices.Clone(have.Devices)
 	for _, d := range want.Devices {
 		n := len(rest)
-		rest = slices.DeleteFunc(rest, func(p string) bool { return p == d.Path || slices.Contains(d.Aliases, p) })
+		rest = slices.DeleteFunc(rest, d.HasPath)
 		if len(rest) == n {
 			return deviceMismatchError(want, have)
 		}

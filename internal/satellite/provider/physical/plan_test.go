@@ -2,6 +2,7 @@ package physical_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -291,5 +292,63 @@ func TestDevicesAreNeverForced(t *testing.T) {
 				t.Errorf("%s: %s", kind, steps[0].Cmd)
 			}
 		}
+	}
+}
+
+func extension(kind v1.ProviderKind, devices ...string) v1.PhysicalStorageCreate {
+	return modified(newRequest(kind, devices...), func(r *v1.PhysicalStorageCreate) { r.Extend = true })
+}
+
+func totalKiB(t *testing.T, m *simhost.Machine, kind v1.ProviderKind) int64 {
+	t.Helper()
+	backing, _ := newCreator().BackingName(newRequest(kind, "/dev/vdb"))
+	obs, err := providerOf(kind).Scan(t.Context(), m, []provider.Pool{{Name: "p", Kind: kind, Backing: backing}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return obs.Pools["p"].Space.TotalKiB
+}
+
+// An extension resumes after a lost reply to any of its commands, and then changes nothing more.
+func TestExtend(t *testing.T) {
+	for _, kind := range kinds() {
+		for k := range 3 {
+			m := newMachine()
+			if err := createPool(m, newRequest(kind, "/dev/vdb")); err != nil {
+				t.Fatal(err)
+			}
+			r := extension(kind, "/dev/vdb", "/dev/disk/by-id/virtio-c")
+			m.SetFaults(simhost.AfterChange(k, simhost.Fault{Kind: simhost.UnknownOutcome}))
+			_ = createPool(m.Process(), r)
+			m.SetFaults(nil)
+			if err := createPool(m, r); err != nil || totalKiB(t, m, kind) < 3<<20 {
+				t.Errorf("%s, fault %d: %v, %d KiB", kind, k, err, totalKiB(t, m, kind))
+			}
+			m.ForgetCommands()
+			if err := createPool(m, r); err != nil || len(m.Changes()) != 0 {
+				t.Errorf("%s, second run: %v, changes %v", kind, err, m.Changes())
+			}
+		}
+	}
+}
+
+func TestExtendIsRefused(t *testing.T) {
+	for _, kind := range kinds() {
+		m := newMachine()
+		expectRefusal := func(want string, devices ...string) {
+			t.Helper()
+			m.ForgetCommands()
+			f, ok := apierror.As(createPool(m, extension(kind, devices...)))
+			if !ok || !strings.Contains(f.Message+f.Cause, want) || len(m.Changes()) != 0 {
+				t.Errorf("%s on %v: got %v with changes %v, want %q", kind, devices, f, m.Changes(), want)
+			}
+		}
+		expectRefusal("does not have it", "/dev/vdb")
+		other := modified(newRequest(kind, "/dev/vdd"), func(r *v1.PhysicalStorageCreate) { r.PoolName = "other" })
+		if err := errors.Join(createPool(m, newRequest(kind, "/dev/vdb")), createPool(m, other)); err != nil {
+			t.Fatal(err)
+		}
+		expectRefusal("unlisted devices /dev/vdb", "/dev/vdc")
+		expectRefusal("cannot use device /dev/vdd", "/dev/vdb", "/dev/vdc", "/dev/vdd")
 	}
 }

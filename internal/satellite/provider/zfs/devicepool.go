@@ -80,6 +80,23 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 		"create ZFS pool "+want.Name, args...)}, nil
 }
 
+// PlanExtension adds the devices to a pool without redundancy. zpool itself refuses that for a pool with redundancy.
+func (*Provider) PlanExtension(
+	want provider.DevicePool, added []string, _ provider.DevicePoolState,
+) ([]provider.Step, error) {
+	layout, _, err := splitArgs(want)
+	if err != nil || len(added) == 0 {
+		return nil, err
+	}
+	if len(layout) > 0 {
+		return nil, apierror.New(v1.FailInvalidRequest, "cannot extend ZFS pool %s", want.Name).
+			Because("it has the layout %s, and ZFS cannot undo a wrong choice of the new layout", layout[0]).
+			Fix("Run zpool add or zpool attach on the node, or create another pool from the new devices.")
+	}
+	return []provider.Step{newStep(provider.EffectModify, "extend ZFS pool "+want.Name,
+		append([]string{"zpool", "add", want.Name}, added...)...)}, nil
+}
+
 // hasMountPoint reports whether the user's options specify a mount point for the pool.
 func hasMountPoint(opts toolopt.Options) bool {
 	return slices.ContainsFunc(opts, func(o toolopt.Option) bool {

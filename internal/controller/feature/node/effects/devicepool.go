@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// createDevicePool creates a volume group or ZFS pool on unused devices.
+// createDevicePool creates a volume group or ZFS pool on unused devices, or extends it.
 func (s *Service) createDevicePool(
 	ctx context.Context, r *route.Request, in *v1.PhysicalStorageCreate,
 ) (v1.Plan, error) {
@@ -41,16 +41,20 @@ func (s *Service) createDevicePool(
 	if err != nil {
 		return v1.Plan{}, runtime.SatelliteError(n.Name, err)
 	}
+	action, code, verb := v1.PlanActionCreate, v1.Created, "created"
+	if in.Extend {
+		action, code, verb = v1.PlanActionModify, v1.Modified, "extended"
+	}
 	if r.DryRun {
 		plan.Nodes = []v1.NodePlan{{Node: n.Name, Reachable: true, Steps: dryrun.Steps(a.Steps)}}
 		plan.Changes = slices.Insert(plan.Changes, 0, v1.PlanChange{Object: "device-pool", Name: in.PoolName,
-			Node: n.Name, Action: v1.PlanActionCreate, Details: string(in.ProviderKind)})
+			Node: n.Name, Action: action, Details: string(in.ProviderKind)})
 	} else if in.WithStoragePool != nil {
 		plan, err = s.createStoragePool(ctx, r, n.Name, in, a.Backing)
 	}
 	plan.Messages = slices.Insert(plan.Messages, 0, v1.ApiCallRc{
-		RetCode: v1.Created,
-		Message: fmt.Sprintf("Device pool '%s' was created on node '%s'.", in.PoolName, n.Name),
+		RetCode: code,
+		Message: fmt.Sprintf("Device pool '%s' was %s on node '%s'.", in.PoolName, verb, n.Name),
 		ObjRefs: map[string]string{"Node": n.Name, "PoolName": in.PoolName},
 	})
 	return plan, err

@@ -48,10 +48,11 @@ func waits(w *model.World, d *model.Definition) (out []operation.Wait) {
 }
 
 // Enter puts a node into maintenance mode. It returns the ID of the operation that waits for its services to move,
-// and warnings about the resources that would be interrupted if the node went offline.
+// and warnings about the resources that would be interrupted if the node went offline. The ID is empty if a request
+// with an owner finds the node in that mode. A user who enters the mode takes it over from its owner.
 func Enter(tx *model.Tx, n *model.Node, in v1.MaintenanceEnter) (id string, warnings []v1.ApiCallRc, err error) {
-	switch risks := risksOf(tx.World, n.Name); {
-	case n.Maintenance != nil:
+	switch risks := risksOf(tx.World, n.Name, in.StopUnreplicated); {
+	case n.Maintenance != nil && n.Maintenance.Owner == "" && in.Owner == "":
 		return "", nil, refusal(n.Name).Because("it is in that mode already").
 			Fix("To end it, run 'node maintenance exit %s'.", n.Name)
 	case !n.Type.HasSatellite() || n.Type.IsSpecial() || n.Evicted:
@@ -62,14 +63,24 @@ func Enter(tx *model.Tx, n *model.Node, in v1.MaintenanceEnter) (id string, warn
 		warnings = append(warnings, v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: risks,
 			Message: "Resources are at risk while node '" + n.Name + "' is offline."})
 	}
+	if n.Maintenance != nil && in.Owner != "" && !isLeaving(tx.World, n) {
+		return "", warnings, nil
+	}
 	services, others := usersOf(tx.World, n.Name)
-	params := model.MaintenanceParams{Force: in.Force, Services: services}
+	params := model.MaintenanceParams{Force: in.Force, StopUnreplicated: in.StopUnreplicated, Services: services}
 	if len(others) > 0 {
 		warnings = append(warnings, v1.ApiCallRc{RetCode: v1.MaskWarn, Details: summarize(others),
 			Message:    "Applications on node '" + n.Name + "' are using resources.",
 			Correction: "Move or stop them before you take the node offline."})
 	}
-	return start(tx, n, kindEnter, sessionOf(tx.World, n.Name), params), warnings, nil
+	mode := model.Maintenance{Session: sessionOf(tx.World, n.Name), Owner: in.Owner}
+	return start(tx, n, kindEnter, mode, params), warnings, nil
+}
+
+// isLeaving reports whether an operation is about to end the maintenance mode of a node.
+func isLeaving(w *model.World, n *model.Node) bool {
+	op, ok := w.Operations.Get(n.Maintenance.Operation)
+	return ok && op.Kind == kindExit && op.Running()
 }
 
 func refusal(node string) *apierror.Error {
@@ -82,9 +93,10 @@ func riskError(node, risks string) error {
 }
 
 // start starts an operation, which supersedes the node's previous operation.
-func start(tx *model.Tx, n *model.Node, kind, session string, params model.MaintenanceParams) string {
+func start(tx *model.Tx, n *model.Node, kind string, mode model.Maintenance, params model.MaintenanceParams) string {
 	next := *n
-	next.Maintenance = &model.Maintenance{Operation: tx.NewUUID(), Session: session}
+	mode.Operation = tx.NewUUID()
+	next.Maintenance = &mode
 	tx.PutNode(&next)
 	operation.Start(tx, model.Operation{ID: next.Maintenance.Operation, Kind: kind, Subject: n.Name,
 		Resources: []string{""}, Background: true, Params: model.OperationParams{Maintenance: params}})
@@ -144,10 +156,11 @@ func stepEnter(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (ti
 		return 0, nil
 	}
 	var problem error
+	params := op.Params.Maintenance
 	if pending := pendingService(tx.World, op); pending != "" {
 		problem = refusal(op.Subject).Because("it timed out %s", pending).
 			Fix("Check the satellites' logs. If drbd-reactor runs the services, evict them with it first.")
-	} else if risks := risksOf(tx.World, op.Subject); risks != "" && !op.Params.Maintenance.Force {
+	} else if risks := risksOf(tx.World, op.Subject, params.StopUnreplicated); risks != "" && !params.Force {
 		problem = riskError(op.Subject, risks) // something has failed since the request
 	}
 	switch {

@@ -27,7 +27,7 @@ func Exit(tx *model.Tx, n *model.Node, in v1.MaintenanceExit) (string, error) {
 			Because("the fields 'force' and 'after_restart' exclude each other").Fix("Omit one of them.")
 	}
 	params := model.MaintenanceParams{Force: in.Force, AfterRestart: in.AfterRestart}
-	return start(tx, n, kindExit, n.Maintenance.Session, params), nil
+	return start(tx, n, kindExit, *n.Maintenance, params), nil
 }
 
 func stepExit(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Duration, error) {

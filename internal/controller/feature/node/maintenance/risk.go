@@ -14,9 +14,12 @@ import (
 )
 
 // risksOf describes the resources that would be harmed if a node went offline, or returns "".
-func risksOf(w *model.World, node string) string {
+func risksOf(w *model.World, node string, stopUnreplicated bool) string {
 	var risks []string
 	for r := range w.ResourcesOn(node) {
+		if stopUnreplicated && isConfinedToNode(w, r) {
+			continue
+		}
 		if d, ok := w.Definitions.Get(r.Definition); ok && isServing(r) {
 			if harm := riskOf(w, d, r); harm != "" {
 				risks = append(risks, "resource '"+d.Name+"' "+harm)
@@ -24,6 +27,21 @@ func risksOf(w *model.World, node string) string {
 		}
 	}
 	return summarize(risks)
+}
+
+// isConfinedToNode reports whether a disk has no replica elsewhere that waiting could bring up to date, and no user
+// on another node.
+func isConfinedToNode(w *model.World, r *model.Resource) bool {
+	dependsOnIt := func(o *model.Resource) bool {
+		switch {
+		case o.Node == r.Node:
+			return false
+		case o.Diskless == model.Diskful:
+			return r.DRBD != nil // without DRBD, the disks are independent
+		}
+		return o.Diskless != model.Tiebreaker || replica.MayBeInUse(w, o)
+	}
+	return r.Diskless == model.Diskful && !slices.ContainsFunc(replica.Replicas(w, r.Definition), dependsOnIt)
 }
 
 func summarize(items []string) string {
