@@ -73,11 +73,11 @@ const (
 // Reconcile compares all persistent volumes with their replicas once, and replaces those whose affinity is
 // outdated.
 func (c *Controller) Reconcile(ctx context.Context, now time.Time) error {
-	replicas, placement, err := c.replicaTopologies(ctx)
+	layout, err := c.readLayout(ctx)
 	if err != nil {
 		return err
 	}
-	if placement == c.lastPlacement && now.Sub(c.lastSync) < c.cfg.Resync {
+	if layout.text == c.lastPlacement && now.Sub(c.lastSync) < c.cfg.Resync {
 		return nil
 	}
 	if err := c.resumeReplacements(ctx); err != nil {
@@ -87,20 +87,27 @@ func (c *Controller) Reconcile(ctx context.Context, now time.Time) error {
 	if err := c.cfg.Kube.List(ctx, volumes); err != nil {
 		return fmt.Errorf("cannot list persistent volumes: %w", err)
 	}
+	attached, err := c.attachedNodes(ctx, layout)
+	if err != nil {
+		return err
+	}
 	var errs []error
+	awaitsDetach := false
 	for i := range volumes.Items {
 		pv := &volumes.Items[i]
 		if !isManaged(pv) {
 			continue
 		}
-		if err := c.reconcileVolume(ctx, pv, replicas); err != nil {
+		isWidened, err := c.reconcileVolume(ctx, pv, layout.disks, attached[pv.Name])
+		awaitsDetach = awaitsDetach || isWidened
+		if err != nil {
 			errs = append(errs, fmt.Errorf("volume %s: %w", pv.Name, err))
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
+	if err := errors.Join(errs...); err != nil || awaitsDetach {
 		return err
 	}
-	c.lastPlacement, c.lastSync = placement, now
+	c.lastPlacement, c.lastSync = layout.text, now
 	return nil
 }
 
@@ -114,55 +121,81 @@ func isManaged(pv *corev1.PersistentVolume) bool {
 	return pv.DeletionTimestamp == nil && pv.Annotations[affinity.SkipAnnotation] == "" && !unclaimed
 }
 
-// replicaTopologies returns the topology of the diskful replicas of each resource, and the same data as a string for
-// detecting changes.
-func (c *Controller) replicaTopologies(ctx context.Context) (map[string][]access.Segments, string, error) {
+// layout is where the replicas are.
+type layout struct {
+	// nodes has the topology of each node by its lower-case name, and disks those of each resource's disks.
+	nodes map[string]access.Segments
+	disks map[string][]access.Segments
+	// text describes all replicas, for detecting changes.
+	text string
+}
+
+func (c *Controller) readLayout(ctx context.Context) (layout, error) {
+	out := layout{nodes: map[string]access.Segments{}, disks: map[string][]access.Segments{}}
 	nodes, err := c.cfg.Storage.Nodes.List(ctx)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot list nodes: %w", err)
+		return out, fmt.Errorf("cannot list nodes: %w", err)
 	}
-	topologyByNode := map[string]access.Segments{}
 	for _, n := range nodes {
-		topologyByNode[strings.ToLower(n.Name)] = topology.Of(n, c.cfg.TopologyPrefix, nil)
+		out.nodes[strings.ToLower(n.Name)] = topology.Of(n, c.cfg.TopologyPrefix, nil)
 	}
 	all, err := c.cfg.Storage.Resources.View(ctx)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot list replicas: %w", err)
+		return out, fmt.Errorf("cannot list replicas: %w", err)
 	}
-	out := map[string][]access.Segments{}
 	var text []string
 	for _, r := range all {
-		if s := topologyByNode[strings.ToLower(r.NodeName)]; s != nil && topology.HasDisk(r.Resource) {
-			out[r.Name] = append(out[r.Name], s)
-			text = append(text, fmt.Sprint(r.Name, s))
+		s := out.nodes[strings.ToLower(r.NodeName)]
+		if s != nil && topology.HasDisk(r.Resource) {
+			out.disks[r.Name] = append(out.disks[r.Name], s)
 		}
+		text = append(text, fmt.Sprint(r.Name, s, r.Flags))
 	}
 	slices.Sort(text)
-	return out, strings.Join(text, "\n"), nil
+	out.text = strings.Join(text, "\n")
+	return out, nil
 }
 
+// attachedNodes returns, for each persistent volume, the topologies of the nodes to which it is attached.
+func (c *Controller) attachedNodes(ctx context.Context, l layout) (map[string][]access.Segments, error) {
+	all := &storagev1.VolumeAttachmentList{}
+	if err := c.cfg.Kube.List(ctx, all); err != nil {
+		return nil, fmt.Errorf("cannot list volume attachments: %w", err)
+	}
+	out := map[string][]access.Segments{}
+	for _, a := range all.Items {
+		if pv, node := a.Spec.Source.PersistentVolumeName, l.nodes[a.Spec.NodeName]; pv != nil && node != nil {
+			out[*pv] = append(out[*pv], node)
+		}
+	}
+	return out, nil
+}
+
+// reconcileVolume updates the affinity of a volume. That includes the nodes to which the volume is attached, even if
+// their disk has gone: the kubelet checks the affinity whenever it mounts the volume. isWidened reports that case.
 func (c *Controller) reconcileVolume(
-	ctx context.Context, pv *corev1.PersistentVolume, replicas map[string][]access.Segments,
-) error {
+	ctx context.Context, pv *corev1.PersistentVolume, disks map[string][]access.Segments, attached []access.Segments,
+) (isWidened bool, _ error) {
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
-	if len(replicas[resource]) == 0 {
-		return nil // the resource does not exist or is being deleted
+	if len(disks[resource]) == 0 {
+		return false, nil // the resource does not exist or is being deleted
 	}
 	policy, err := affinity.Policy(pv, func() (access.Policy, error) {
 		return c.classPolicy(ctx, pv.Spec.StorageClassName)
 	})
 	if err != nil || policy == nil {
-		return err
+		return false, err
 	}
-	want := affinity.Desired(policy, replicas[resource])
+	want := affinity.Desired(policy, slices.Concat(disks[resource], attached))
+	isWidened = !affinity.Equal(want, affinity.Desired(policy, disks[resource]))
 	if affinity.Equal(pv.Spec.NodeAffinity, want) {
-		return nil
+		return isWidened, nil
 	}
 	d, err := c.cfg.Storage.ResourceDefinitions.Get(ctx, resource)
 	if err != nil || d.Props[skipProp] != "" {
-		return err
+		return false, err
 	}
-	return c.replace(ctx, resource, affinity.Replacement(pv, want))
+	return isWidened, c.replace(ctx, resource, affinity.Replacement(pv, want))
 }
 
 // classPolicy returns the remote access policy of a storage class, or nil if the class no longer exists.

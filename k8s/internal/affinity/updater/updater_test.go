@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	clientgo "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -31,12 +32,11 @@ spec:
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: linbit.com/hostname, operator: In, values: [n1]}]}]}}
 `
 
-// TestAffinityFollowsMovedReplica checks that a volume can be used on the new node of its replica, even if
-// any one step of the replacement fails once.
-func TestAffinityFollowsMovedReplica(t *testing.T) {
+// movedVolume returns a cluster in which the volume "web" has its only replica on n2.
+func movedVolume(t *testing.T) *storage.Client {
 	c := cluster.New(t, nil)
 	c.StartController()
-	defer c.Close()
+	t.Cleanup(c.Close)
 	for _, n := range []string{"n1", "n2"} {
 		c.AddNode(n, 64<<20)
 		c.Register(n)
@@ -47,11 +47,39 @@ func TestAffinityFollowsMovedReplica(t *testing.T) {
 		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 	c.Must("POST", "/v1/resource-definitions/web/resources/n2", v1.ResourceCreate{LayerList: []v1.LayerType{"STORAGE"}})
 	server := httptest.NewServer(c.Controller().API())
-	defer server.Close()
+	t.Cleanup(server.Close)
 	s, err := storage.New(storage.Config{Controllers: []string{server.URL}})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s
+}
+
+func TestAttachedNodeStaysInAffinity(t *testing.T) {
+	pv := &corev1.PersistentVolume{}
+	if err := yaml.UnmarshalStrict([]byte(volumeYAML), pv); err != nil {
+		t.Fatal(err)
+	}
+	attachment := &storagev1.VolumeAttachment{Spec: storagev1.VolumeAttachmentSpec{NodeName: "n1",
+		Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: new("pv")}}}
+	attachment.Name = "attachment"
+	kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects(pv, attachment).Build()
+	ctl := New(Config{Kube: kubetest.EnforceRBAC(t, kube, "../../../deploy/base/affinity-rbac.yaml"),
+		Storage: movedVolume(t), Log: slog.New(slog.DiscardHandler), TopologyPrefix: "Aux/topology", Resync: time.Hour})
+	for _, wantNodes := range []int{2, 1} {
+		err := errors.Join(ctl.Reconcile(t.Context(), time.Now()),
+			kube.Get(t.Context(), client.ObjectKey{Name: "pv"}, pv))
+		if err != nil || len(pv.Spec.NodeAffinity.Required.NodeSelectorTerms) != wantNodes {
+			t.Fatalf("the affinity is %v, want %d nodes; %v", pv.Spec.NodeAffinity, wantNodes, err)
+		}
+		_ = kube.Delete(t.Context(), attachment) // it no longer exists in the second round
+	}
+}
+
+// TestAffinityFollowsMovedReplica checks that a volume can be used on the new node of its replica, even if
+// any one step of the replacement fails once.
+func TestAffinityFollowsMovedReplica(t *testing.T) {
+	s := movedVolume(t)
 	for failingStep := range 6 {
 		calls := 0
 		injectFailure := func() error {

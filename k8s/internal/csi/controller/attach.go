@@ -46,6 +46,9 @@ func (s *Server) ControllerPublishVolume(
 	if err := s.checkReachable(ctx, id, node); err != nil {
 		return nil, err
 	}
+	if err := s.admitConsumer(ctx, id, node, r.GetVolumeContext()[contextAccess]); err != nil {
+		return nil, err
+	}
 	if r.GetVolumeCapability().GetBlock() != nil && r.GetVolumeCapability().GetAccessMode().
 		GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
 		if err := s.allowTwoPrimaries(ctx, r.GetVolumeId(), node); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 )
 
 // Of returns the topology of a node: its name, its properties whose keys start with prefix, and its pools.
@@ -21,7 +22,7 @@ func Of(n v1.Node, prefix string, pools []string) access.Segments {
 	for _, p := range pools {
 		out["linbit.com/sp-"+p] = "true"
 	}
-	out[access.HostnameKey] = n.Name
+	out[access.HostnameKey] = nodename.Short(n.Name)
 	return out
 }
 

@@ -1,0 +1,41 @@
+package csitest
+
+import (
+	"testing"
+
+	"github.com/container-storage-interface/spec/lib/go/csi"
+	"google.golang.org/grpc/codes"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+)
+
+func (c fixture) attach(v *csi.Volume, node string) error {
+	_, err := c.ControllerPublishVolume(c.t.Context(), &csi.ControllerPublishVolumeRequest{VolumeId: v.GetVolumeId(),
+		NodeId: node, VolumeCapability: mountCapability(), VolumeContext: v.GetVolumeContext()})
+	return err
+}
+
+func TestLocalAccessIsRecorded(t *testing.T) {
+	c := newFixture(t)
+	for remote, want := range map[string]string{"false": "true", "true": ""} {
+		v := c.create(newRequest("remote-"+remote, "n1",
+			map[string]string{"autoPlace": "2", "allowRemoteVolumeAccess": remote}))
+		if err := c.attach(v, "n1"); err != nil {
+			t.Fatal(err)
+		}
+		d := must(c.storage.ResourceDefinitions.Get(t.Context(), v.GetVolumeId()))
+		if got := d.Props["Holdfast/LocalAccess"]; got != want {
+			t.Errorf("with remote access %s, the property is %q", remote, got)
+		}
+	}
+}
+
+func TestOnlyReplicaOnDrainedNode(t *testing.T) {
+	c := newFixture(t)
+	v := c.create(newRequest("single", "n1", map[string]string{"autoPlace": "1", "layerList": "drbd storage"}))
+	must(c.storage.Nodes.EnterMaintenance(t.Context(), "n1", v1.MaintenanceEnter{StopUnreplicated: true}))
+	c.expectError(c.attach(v, "n2"), codes.Unavailable, "cordoned")
+	if err := c.attach(v, "n1"); err != nil {
+		t.Error(err)
+	}
+}
