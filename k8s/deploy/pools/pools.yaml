@@ -15,6 +15,9 @@ spec:
     spec:
       enableServiceLinks: false
       serviceAccountName: linstor-pools
+      # The operator decides which nodes have satellites, and labels them.
+      nodeSelector: {holdfast.storage/satellite: "true"}
+      tolerations: [{operator: Exists}]
       containers:
       - name: linstor-pools
         image: holdfast-pools:dev

@@ -115,6 +115,22 @@ spec:
         hostPath: {path: /var/lib/holdfast, type: DirectoryOrCreate}
 `
 
+// rollingControllerPatch replaces several controllers one at a time. A pod keeps serving until the nodes have removed
+// it from the Service; on SIGTERM, a leader then hands over to a standby.
+const rollingControllerPatch = `
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: linstor-controller}
+spec:
+  minReadySeconds: 5
+  strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}
+  template:
+    spec:
+      containers:
+      - name: linstor-controller
+        lifecycle: {preStop: {sleep: {seconds: 5}}}
+`
+
 // RenderCluster renders the objects of a cluster, except for its satellites.
 func RenderCluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured, error) {
 	s.Repository = cmp.Or(c.Repository, s.Repository)
@@ -201,11 +217,7 @@ func isEnabled(c *v1.Component) bool { return c == nil || c.Enabled == nil || *c
 func (p component) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 	var out []v1.Patch
 	if p.kind == "DaemonSet" {
-		patch, err := podPatch(p.kind, p.name, podSpec{
-			NodeSelector: c.NodeSelector,
-			Affinity:     requiredAffinity(c.NodeAffinity),
-			Tolerations:  withDefaultTolerations(c.Tolerations),
-		})
+		patch, err := podPatch(p.kind, p.name, p.placement(c))
 		if err != nil {
 			return nil, err
 		}
@@ -257,11 +269,30 @@ func (p component) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 			Patch: fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":%q},`+
 				`"spec":{"replicas":%d}}`, p.name, *p.settings.Replicas),
 		})
+		if p.name == "linstor-controller" && *p.settings.Replicas > 1 {
+			out = append(out, v1.Patch{Patch: rollingControllerPatch})
+		}
 	}
 	if p.settings != nil && p.settings.PodTemplate != nil {
 		out = append(out, templatePatch(p.kind, p.name, p.settings.PodTemplate.Raw))
 	}
 	return out, nil
+}
+
+// placement returns where the pods of a DaemonSet run. The NFS servers are placed like applications: they must leave
+// a node that has failed.
+func (p component) placement(c *v1.LinstorClusterSpec) podSpec {
+	if p.name == nfsServerName {
+		return podSpec{
+			NodeSelector: c.NodeSelector,
+			Affinity:     requiredAffinity(c.NodeAffinity),
+			Tolerations:  withDefaultTolerations(c.Tolerations),
+		}
+	}
+	return podSpec{
+		NodeSelector: map[string]string{StorageNodeLabel: "true"},
+		Tolerations:  []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+	}
 }
 
 // podSpec holds the fields of a pod that the operator patches. corev1.PodSpec would also marshal empty

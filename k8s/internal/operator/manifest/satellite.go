@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 )
 
 const satelliteName = "linstor-satellite"
@@ -25,9 +26,9 @@ func RenderSatellite(
 	if err != nil {
 		return nil, err
 	}
-	patches := []v1.Patch{nodePatch}
+	patches, short := []v1.Patch{nodePatch}, nodename.Short(node)
 	if HasUserCertificates(spec.InternalTLS) {
-		link := linkTLSPod(satelliteName, "NETCOM", node+"-tls", spec.InternalTLS)
+		link := linkTLSPod(satelliteName, "NETCOM", short+"-tls", spec.InternalTLS)
 		link.Containers[0].Env = append(link.Containers[0].Env, corev1.EnvVar{
 			Name:  "HOLDFAST_NETCOM_TYPE",
 			Value: "ssl",
@@ -54,19 +55,19 @@ func RenderSatellite(
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(labelPods(all, NodeLabel, node), labelPods(watchdog, WatchdogNodeLabel, node)); err != nil {
+	if err := cmp.Or(labelPods(all, NodeLabel, short), labelPods(watchdog, WatchdogNodeLabel, short)); err != nil {
 		return nil, err
 	}
 	all = append(all, watchdog...)
 	for _, u := range all {
-		u.SetName(u.GetName() + cmp.Or(spec.ResourceNameSuffixSeparator, ".") + node)
+		u.SetName(u.GetName() + cmp.Or(spec.ResourceNameSuffixSeparator, ".") + short)
 	}
 	if t := spec.InternalTLS; t != nil && t.CertManager != nil {
 		usages := []any{"server auth"}
 		if t.TLSHandshakeDaemon {
 			usages = append(usages, "client auth")
 		}
-		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"),
+		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, short+"-tls"),
 			usages, node))
 	}
 	return all, nil
@@ -87,8 +88,12 @@ func labelPods(all []*unstructured.Unstructured, label, node string) error {
 	return nil
 }
 
-// NodeLabel is set on satellite pods and holds the name of their node.
+// NodeLabel is set on satellite pods and holds the short name of their node (nodename.Short).
 const NodeLabel = "piraeus.io/linstor-satellite-node"
+
+// StorageNodeLabel is "true" on the nodes that have a LinstorSatellite. The node plugins and agents select it, so
+// that they run exactly where a satellite does.
+const StorageNodeLabel = "holdfast.storage/satellite"
 
 // convertPodPatch converts a patch for the satellite pod that older operators created into a patch for the
 // pod template of the DaemonSet.

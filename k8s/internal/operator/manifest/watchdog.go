@@ -12,7 +12,7 @@ import (
 
 const watchdogName = "linstor-watchdog"
 
-// WatchdogNodeLabel is set on watchdog pods and holds the name of their node.
+// WatchdogNodeLabel is set on watchdog pods and holds the short name of their node.
 const WatchdogNodeLabel = "holdfast.storage/watchdog-node"
 
 // renderWatchdog renders the watchdog for the objects of a satellite, whose state directory, tools and snapshot hooks

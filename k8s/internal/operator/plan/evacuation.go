@@ -3,7 +3,9 @@ package plan
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	api "github.com/holdfast-storage/holdfast/api/v1"
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
@@ -28,4 +30,20 @@ func NodesQueuedAhead(all []v1.LinstorSatellite, node string, limit int32) []str
 		out = append(out, s.Name)
 	}
 	return out
+}
+
+// snapshotRetryInterval keeps an evacuation from repeating a failed transfer all the time.
+const snapshotRetryInterval = 10 * time.Minute
+
+// RecentSnapshotMove returns a move that is running or has just failed for the resource of a snapshot, or nil.
+func RecentSnapshotMove(all []api.Operation, snapshots []api.Snapshot, now time.Time) *api.Operation {
+	for _, op := range all {
+		hasJustFailed := op.State == api.OperationFailed && now.Sub(time.UnixMilli(op.Ended)) < snapshotRetryInterval
+		concerns := func(s api.Snapshot) bool { return slices.Contains(op.Resources, s.ResourceName) }
+		isRecent := op.State == api.OperationRunning || hasJustFailed
+		if op.Kind == "snapshot-move" && isRecent && slices.ContainsFunc(snapshots, concerns) {
+			return &op
+		}
+	}
+	return nil
 }

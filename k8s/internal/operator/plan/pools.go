@@ -18,7 +18,7 @@ type Pool struct {
 	// Backing is the volume group, thin pool, zpool or directory.
 	Backing string
 	Props   map[string]string
-	// Devices are the devices from which the pool is created if it does not exist.
+	// Devices are the devices from which the pool is created, or by which it is extended.
 	Devices []string
 	// CreateArgs holds the arguments for the tools that create the pool from devices.
 	CreateArgs api.PhysicalStorageCreate

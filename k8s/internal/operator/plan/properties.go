@@ -10,12 +10,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 )
 
 // TopologyProps returns the topology properties that every node gets. They are used to place both volumes and
 // pods.
 func TopologyProps(n *corev1.Node) map[string]string {
-	out := map[string]string{"Aux/topology/linbit.com/hostname": n.Name}
+	out := map[string]string{"Aux/topology/linbit.com/hostname": nodename.Short(n.Name)}
 	for _, l := range []string{corev1.LabelHostname, corev1.LabelTopologyRegion, corev1.LabelTopologyZone} {
 		if v := n.Labels[l]; v != "" {
 			out["Aux/topology/"+l] = v

@@ -14,12 +14,17 @@ import (
 // is connected to the node, and each volume has an UpToDate replica with quorum on another node. replicas
 // holds all replicas of the node's volumes.
 func CheckReplaceable(replicas []api.ResourceWithVolumes, node string) error {
+	return cmp.Or(CheckDisconnected(replicas, node), onlyCopyError(describeSoleUpToDateReplica(replicas, node), node))
+}
+
+// CheckDisconnected returns nil if no peer is connected to a node.
+func CheckDisconnected(replicas []api.ResourceWithVolumes, node string) error {
 	for _, r := range replicas {
 		if isReportingPeer(r, node) && r.LayerObject.DRBD.Connections[node].Connected {
 			return fmt.Errorf("it still replicates volume %s with node %s; shut down the node", r.Name, r.NodeName)
 		}
 	}
-	return onlyCopyError(describeSoleUpToDateReplica(replicas, node), node)
+	return nil
 }
 
 // CheckSafeToDeclareLost returns nil if declaring an offline node lost would lose no volume and no snapshot.

@@ -10,7 +10,7 @@ import (
 // Workload is the observed state of a Deployment or DaemonSet of the storage cluster.
 type Workload struct {
 	Name string
-	// Node is the node of a satellite or its watchdog. It is empty for other components.
+	// Node is the short name of the node of a satellite or its watchdog. It is empty for other components.
 	Node string
 	// IsCurrent is set if this version of the operator has applied the workload. Otherwise the workload is
 	// outdated.

@@ -25,6 +25,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -54,9 +55,13 @@ func TestOnAPIServer(t *testing.T) {
 	}{
 		{"chart values of version 1 create pools on devices", liveFixture.testPools},
 		{"invalid objects are rejected", liveFixture.testValidation},
+		{"new devices extend their pool", liveFixture.testExtension},
+		{"a cordoned node loses its drain guard", liveFixture.testDrain},
+		{"several controllers are replaced one at a time", liveFixture.testControllerReplicas},
 		{"workloads are repaired and pruned", liveFixture.testWorkloads},
 		{"a second cluster and a second operator are inactive", liveFixture.testDuplicates},
 		{"a deleted node is replaced, and restored when it returns", liveFixture.testReplacement},
+		{"a node name may have 253 characters", liveFixture.testLongNodeName},
 		{"uninstalling is refused while volumes exist", liveFixture.testUninstall},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { l.t = t; part.run(l) }) {
@@ -170,7 +175,7 @@ func (l liveFixture) addNode(name string) {
 	n.Start(slog.New(slog.DiscardHandler))
 	l.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
 	pod := parseYAML[corev1.Pod](l.t, `{metadata: {name: `+name+`, namespace: `+ns+`, labels: {`+manifest.NodeLabel+
-		`: `+name+`}}, spec: {containers: [{name: a, image: a}]}}`)
+		`: `+nodename.Short(name)+`}}, spec: {containers: [{name: a, image: a}]}}`)
 	l.create(pod)
 	pod.Status.Phase, pod.Status.PodIP = corev1.PodRunning, n.Address
 	l.check(l.Status().Update(l.t.Context(), pod))

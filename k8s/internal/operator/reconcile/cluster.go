@@ -112,6 +112,10 @@ func (r *Cluster) apply(ctx context.Context, c *v1.LinstorCluster) error {
 	if err := r.ensureAdminToken(ctx); err != nil {
 		return err
 	}
+	// The labels come first: an upgrade would otherwise remove the pods that select them.
+	if err := r.labelStorageNodes(ctx, nodes.Items); err != nil {
+		return err
+	}
 	all, err := r.renderCluster(ctx, c)
 	if err != nil {
 		return err
@@ -122,6 +126,20 @@ func (r *Cluster) apply(ctx context.Context, c *v1.LinstorCluster) error {
 		return err
 	}
 	return cmp.Or(r.reconcileSatellites(ctx, c, nodes.Items), err)
+}
+
+// labelStorageNodes marks the nodes that have a satellite, including those that are still being evacuated.
+func (r *Cluster) labelStorageNodes(ctx context.Context, nodes []corev1.Node) error {
+	all := &v1.LinstorSatelliteList{}
+	if err := r.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
+		return fmt.Errorf("cannot list the satellites: %w", err)
+	}
+	var errs []error
+	for _, n := range nodes {
+		hasSatellite := slices.ContainsFunc(all.Items, func(s v1.LinstorSatellite) bool { return s.Name == n.Name })
+		errs = append(errs, client.IgnoreNotFound(r.labelNode(ctx, &n, manifest.StorageNodeLabel, hasSatellite)))
+	}
+	return errors.Join(errs...)
 }
 
 // renderCluster returns the objects of a cluster, except for its satellites.

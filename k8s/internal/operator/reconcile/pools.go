@@ -16,6 +16,8 @@ import (
 const (
 	propBacking   = "StorDriver/StorPoolName"
 	propManagedBy = "Aux/piraeus.io/managed-by"
+	// propDevices lists the hostDevices that a pool was last found to consist of.
+	propDevices = "Aux/piraeus.io/host-devices"
 )
 
 // reconcilePools creates and updates the storage pools of a node. Pools that the operator created and that
@@ -28,7 +30,7 @@ func (r *Satellite) reconcilePools(
 	if err != nil {
 		return fmt.Errorf("cannot list the storage pools of node %s: %w", node, err)
 	}
-	var errs []error
+	var errs, deviceErrs []error
 	for _, p := range want {
 		i := slices.IndexFunc(have, func(h api.StoragePool) bool {
 			return strings.EqualFold(h.StoragePoolName, p.Name)
@@ -38,10 +40,15 @@ func (r *Satellite) reconcilePools(
 		} else {
 			err = updatePool(ctx, c, node, p, have[i])
 		}
+		if i >= 0 && err == nil {
+			deviceErrs = append(deviceErrs, r.extendPool(ctx, c, s, p, have[i]))
+		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("storage pool %s: %w", p.Name, err))
 		}
 	}
+	// A pool that cannot be extended still works, so this has a condition of its own.
+	setCondition(&s.Status.Conditions, s.Generation, "HostDevicesUsed", errors.Join(deviceErrs...), "")
 	for _, h := range have {
 		if h.Props[propManagedBy] == "" || slices.ContainsFunc(want, func(p plan.Pool) bool {
 			return strings.EqualFold(h.StoragePoolName, p.Name)
@@ -69,7 +76,7 @@ func checkPoolReports(ctx context.Context, c *storage.Client, node string) error
 	for _, p := range all {
 		for _, rc := range p.Reports {
 			if rc.RetCode.IsError() {
-				return waitingError{strings.Join(strings.Fields(rc.Message+" "+rc.Cause+". "+rc.Correction), " ")}
+				return waitingError{describeRC(rc)}
 			}
 		}
 	}
@@ -82,8 +89,7 @@ func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.Lin
 	props, _ := diffProps(nil, p.Props)
 	props[propManagedBy] = "piraeus-operator"
 	if len(p.Devices) > 0 {
-		in := p.CreateArgs
-		in.ProviderKind, in.DevicePaths, in.PoolName = api.ProviderKind(p.Provider), p.Devices, p.Backing
+		in := deviceRequest(p)
 		in.WithStoragePool = &api.PhysicalStorageStoragePoolCreate{Name: p.Name, Props: props}
 		err := r.recordPlanAndRun(ctx, s, "StoragePoolPlanned",
 			"storage pool "+p.Name+" will be created from "+strings.Join(p.Devices, ", "),
@@ -101,6 +107,42 @@ func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.Lin
 		Props:           props,
 	})
 	return err
+}
+
+func deviceRequest(p plan.Pool) api.PhysicalStorageCreate {
+	in := p.CreateArgs
+	in.ProviderKind, in.DevicePaths, in.PoolName = api.ProviderKind(p.Provider), p.Devices, p.Backing
+	return in
+}
+
+// extendPool adds new hostDevices to a pool. The satellite compares them with the devices that the pool has, so the
+// request is simply repeated until it has succeeded.
+func (r *Satellite) extendPool(
+	ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, p plan.Pool, have api.StoragePool,
+) error {
+	devices := strings.Join(slices.Sorted(slices.Values(p.Devices)), " ")
+	if devices == "" || have.Props[propDevices] == devices {
+		return nil
+	}
+	in := deviceRequest(p)
+	in.Extend = true
+	send := func(o ...storage.Option) (*storage.Reply, error) {
+		return c.PhysicalStorage.Create(ctx, s.Name, in, o...)
+	}
+	preview, err := send(storage.DryRun())
+	hasSteps := func(n api.NodePlan) bool { return len(n.Steps) > 0 }
+	if err == nil && slices.ContainsFunc(preview.Plan.Nodes, hasSteps) {
+		err = r.recordPlanAndRun(ctx, s, "StoragePoolExtensionPlanned",
+			"storage pool "+p.Name+" will consist of "+devices, send)
+	}
+	if err == nil {
+		_, err = c.StoragePools.Modify(ctx, s.Name, p.Name,
+			api.StoragePoolDefinitionModify{OverrideProps: map[string]string{propDevices: devices}})
+	}
+	if err != nil {
+		return fmt.Errorf("hostDevices of storage pool %s: %w", p.Name, err)
+	}
+	return nil
 }
 
 func updatePool(ctx context.Context, c *storage.Client, node string, p plan.Pool, have api.StoragePool) error {

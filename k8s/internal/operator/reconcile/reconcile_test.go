@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
@@ -22,6 +23,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/yaml"
 
@@ -64,6 +66,14 @@ func newFixture(t *testing.T, nodes ...string) *fixture {
 	}
 	// The fake client's typed converter fails on NetworkPolicies.
 	kube := fake.NewClientBuilder().WithScheme(s).WithTypeConverters(managedfields.NewDeducedTypeConverter())
+	// Without UIDs, every owner would prune the objects of the others.
+	kube = kube.WithInterceptorFuncs(interceptor.Funcs{
+		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+			if o.GetUID() == "" {
+				o.SetUID(types.UID(rand.Text()))
+			}
+			return c.Create(ctx, o, opts...)
+		}})
 	b := &fixture{t: t, storage: storageClient, sim: c, Common: Common{
 		Namespace:   ns,
 		RenderCache: &manifest.Cache{},

@@ -83,7 +83,7 @@ func (r *Satellite) applyDeletionPolicy(ctx context.Context, s *v1.LinstorSatell
 			return setEvacuationConditions(s, err)
 		}
 	}
-	return setEvacuationConditions(s, finishEvacuation(ctx, c, s.Name))
+	return setEvacuationConditions(s, r.finishEvacuation(ctx, c, s))
 }
 
 func (r *Satellite) isEligibleAgain(

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,11 @@ func (r *Cluster) evictDeletedNodes(
 ) error {
 	var errs []error
 	for _, n := range nodes {
-		if n.Props[propClusterUID] != string(cluster.UID) || slices.Contains(n.Flags, "EVICTED") {
+		if n.Props[propClusterUID] != string(cluster.UID) {
+			continue
+		}
+		errs = append(errs, r.endAbandonedMaintenance(ctx, c, n))
+		if slices.Contains(n.Flags, "EVICTED") {
 			continue
 		}
 		err := r.Get(ctx, client.ObjectKey{Name: n.Name}, &corev1.Node{})
@@ -38,6 +43,20 @@ func (r *Cluster) evictDeletedNodes(
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
+}
+
+// endAbandonedMaintenance ends the operator's maintenance mode of a node that was drained and then removed, so that
+// it cannot be uncordoned. The mode would hide the node's absence, and block the moves of its volumes.
+func (r *Cluster) endAbandonedMaintenance(ctx context.Context, c *storage.Client, n api.Node) error {
+	if n.MaintenanceOwner != maintenanceOwner || n.ConnectionStatus == "ONLINE" {
+		return nil
+	}
+	key := client.ObjectKey{Name: n.Name}
+	err := cmp.Or(r.Get(ctx, key, &corev1.Node{}), r.Get(ctx, key, &v1.LinstorSatellite{}))
+	if apierrors.IsNotFound(err) {
+		return endMaintenance(ctx, c, n.Name)
+	}
+	return err
 }
 
 func (r *Cluster) evict(ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, n api.Node) error {

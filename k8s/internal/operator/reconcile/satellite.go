@@ -20,6 +20,7 @@ import (
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
@@ -119,7 +120,7 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 		s.Status.DeviceLayers = sortedStrings(n.ResourceLayers)
 		drbdErr := plan.CheckDRBDSupport(n)
 		setCondition(&s.Status.Conditions, s.Generation, "DRBDAvailable", drbdErr, "")
-		err = cmp.Or(r.reconcilePools(ctx, c, s, pools), r.labelNode(ctx, node, drbdErr != nil))
+		err = cmp.Or(r.reconcilePools(ctx, c, s, pools), r.labelNode(ctx, node, manifest.NoDRBDLabel, drbdErr != nil))
 	}
 	if err == nil {
 		s.Status.Usage, err = storageUsage(ctx, c, node.Name)
@@ -128,15 +129,15 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	return err
 }
 
-// labelNode sets or removes the label that tells the scheduler that a node has no DRBD.
-func (r *Satellite) labelNode(ctx context.Context, node *corev1.Node, noDRBD bool) error {
-	if _, labeled := node.Labels[manifest.NoDRBDLabel]; labeled == noDRBD {
+// labelNode sets a label of a node to "true", or removes it.
+func (r *Common) labelNode(ctx context.Context, node *corev1.Node, label string, isSet bool) error {
+	if (node.Labels[label] == "true") == isSet {
 		return nil
 	}
 	next := node.DeepCopy()
-	delete(next.Labels, manifest.NoDRBDLabel)
-	if noDRBD {
-		metav1.SetMetaDataLabel(&next.ObjectMeta, manifest.NoDRBDLabel, "true")
+	delete(next.Labels, label)
+	if isSet {
+		metav1.SetMetaDataLabel(&next.ObjectMeta, label, "true")
 	}
 	if err := r.Patch(ctx, next, client.MergeFrom(node)); err != nil {
 		return fmt.Errorf("cannot label node %s: %w", node.Name, err)
@@ -236,7 +237,7 @@ func (r *Satellite) register(
 func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]api.NetInterface, error) {
 	pods := &corev1.PodList{}
 	if err := r.List(ctx, pods, client.InNamespace(r.Namespace),
-		client.MatchingLabels{manifest.NodeLabel: s.Name}); err != nil {
+		client.MatchingLabels{manifest.NodeLabel: nodename.Short(s.Name)}); err != nil {
 		return nil, fmt.Errorf("cannot list the satellite's pods: %w", err)
 	}
 	encryption := "PLAIN"
@@ -270,8 +271,8 @@ func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]ap
 	if len(out) == 0 {
 		return nil, waitingError{
 			"the satellite's pod is not running" + waitingCause(pods.Items, labels.Everything()) +
-				"; run 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name +
-				"' for details",
+				"; run 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" +
+				nodename.Short(s.Name) + "' for details",
 		}
 	}
 	return out, nil

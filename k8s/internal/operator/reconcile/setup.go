@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 )
 
@@ -55,19 +57,7 @@ func Setup(m ctrl.Manager, c Common) error {
 	if err := cluster.Complete(&Cluster{Common: c}); err != nil {
 		return fmt.Errorf("cannot watch clusters: %w", err)
 	}
-	enqueueSatellite := handler.EnqueueRequestsFromMapFunc(
-		func(_ context.Context, o client.Object) []reconcile.Request {
-			if o.GetLabels()[manifest.NodeLabel] == "" {
-				return nil
-			}
-			return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: o.GetLabels()[manifest.NodeLabel]}}}
-		})
-	err = newController(m).For(&v1.LinstorSatellite{}, specChanged).
-		Owns(&appsv1.DaemonSet{}, specChanged, builder.OnlyMetadata).
-		Watches(&corev1.Pod{}, enqueueSatellite).
-		Watches(&corev1.Node{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(nodeChanged())).
-		Complete(c.whenOwned(&Satellite{c}))
-	if err != nil {
+	if err := setUpSatellites(m, c); err != nil {
 		return fmt.Errorf("cannot watch satellites: %w", err)
 	}
 	if err := newController(m).For(&v1.LinstorNodeConnection{}, specChanged).
@@ -89,6 +79,40 @@ func Setup(m ctrl.Manager, c Common) error {
 		return fmt.Errorf("cannot watch persistent volumes: %w", err)
 	}
 	return nil
+}
+
+func setUpSatellites(m ctrl.Manager, c Common) error {
+	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})
+	err := newController(m).For(&v1.LinstorSatellite{}, specChanged).
+		Owns(&appsv1.DaemonSet{}, specChanged, builder.OnlyMetadata).
+		Watches(&corev1.Pod{}, enqueueSatellite(c.Client, manifest.NodeLabel)).
+		Watches(&corev1.Node{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(nodeChanged())).
+		Complete(c.whenOwned(&Satellite{c}))
+	if err != nil {
+		return err
+	}
+	// The status of a satellite reports whether its node has storage.
+	return newController(m).Named("drains").For(&v1.LinstorSatellite{}).
+		Owns(&policyv1.PodDisruptionBudget{}, specChanged).
+		Watches(&corev1.Pod{}, enqueueSatellite(c.Client, manifest.DrainGuardNodeLabel)).
+		Watches(&corev1.Node{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(nodeChanged())).
+		Complete(c.whenOwned(newDrains(c)))
+}
+
+// enqueueSatellite enqueues the satellite whose short name an object has in a label.
+func enqueueSatellite(c client.Client, label string) handler.EventHandler {
+	return handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, o client.Object) []reconcile.Request {
+		short, all := o.GetLabels()[label], &v1.LinstorSatelliteList{}
+		if short == "" || c.List(ctx, all, client.UnsafeDisableDeepCopy) != nil {
+			return nil // the periodic resync triggers a pass
+		}
+		for i := range all.Items {
+			if name := all.Items[i].Name; nodename.Short(name) == short {
+				return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: name}}}
+			}
+		}
+		return nil
+	})
 }
 
 // enqueueSharedVolumes enqueues every shared volume, because the cluster's settings determine how they are
@@ -131,7 +155,7 @@ func nodeChanged() predicate.Predicate {
 		sameMetadata := maps.Equal(a.Labels, b.Labels) && maps.Equal(a.Annotations, b.Annotations)
 		sameNetwork := slices.Equal(a.Status.Addresses, b.Status.Addresses) &&
 			slices.Equal(a.Spec.PodCIDRs, b.Spec.PodCIDRs)
-		return !sameMetadata || !sameNetwork ||
+		return !sameMetadata || !sameNetwork || a.Spec.Unschedulable != b.Spec.Unschedulable ||
 			!slices.EqualFunc(a.Spec.Taints, b.Spec.Taints, func(x, y corev1.Taint) bool {
 				return equality.Semantic.DeepEqual(x, y)
 			})

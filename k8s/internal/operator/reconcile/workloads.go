@@ -16,6 +16,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
@@ -56,7 +57,7 @@ func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Worklo
 			IsCurrent: o.Annotations[manifest.ReleaseAnnotation] == r.Operator.Image,
 		}
 		online := slices.ContainsFunc(nodes, func(n api.Node) bool {
-			return n.Name == w.Node && n.ConnectionStatus == "ONLINE"
+			return nodename.Short(n.Name) == w.Node && n.ConnectionStatus == "ONLINE"
 		})
 		if w.Node != "" && !online {
 			w.Problem = cmp.Or(w.Problem,
@@ -168,7 +169,8 @@ func (r *Cluster) rollOut(ctx context.Context, c *v1.LinstorCluster, want []*uns
 // upgradeBlocker describes what the upgrade of a satellite is waiting for, or returns "".
 func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) (string, error) {
 	all, err := r.workloads(ctx, nil)
-	outdated := slices.ContainsFunc(all, func(w plan.Workload) bool { return w.Node == s.Name && !w.IsCurrent })
+	node := nodename.Short(s.Name)
+	outdated := slices.ContainsFunc(all, func(w plan.Workload) bool { return w.Node == node && !w.IsCurrent })
 	if err != nil || !outdated {
 		return "", err
 	}
@@ -183,5 +185,5 @@ func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) 
 		return blocker, nil //nolint:nilerr // the controller is being upgraded
 	}
 	all, err = r.workloads(ctx, nodes)
-	return plan.UpgradeBlocker(all, s.Name), err
+	return plan.UpgradeBlocker(all, node), err
 }
