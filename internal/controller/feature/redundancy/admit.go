@@ -209,8 +209,8 @@ func checkReleasable(w *model.World, c change, r *model.Resource) *replica.Block
 // checkConsumer keeps the disk of an application that needs it on its own node. A disk that has failed is of no use
 // to it, and one that only changes its pool comes back.
 func checkConsumer(w *model.World, c change, r *model.Resource) *replica.Blocker {
-	if !prop.IsTrue(c.d.Props[prop.KeyLocalAccess]) || c.KeepsAccess || !replica.IsInUse(w, r) ||
-		replica.HasFailedDisk(w, r) {
+	needsLocalDisk, _ := w.Prop(c.d, prop.KeyLocalAccess)
+	if !prop.IsTrue(needsLocalDisk) || c.KeepsAccess || !replica.IsInUse(w, r) || replica.HasFailedDisk(w, r) {
 		return nil
 	}
 	return replica.Blocked("it is in use on node '"+r.Node+"' by an application that needs a local disk ("+

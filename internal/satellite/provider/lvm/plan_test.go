@@ -455,7 +455,7 @@ func TestScanDevicePool(t *testing.T) {
 				Exists:  true,
 				Owned:   true,
 				Devices: []string{"/dev/vdc", "/dev/vdb"},
-				Notes:   map[string]string{"thin": "pool"},
+				Notes:   map[string]string{"thin": "pool", "grown size": "4132864k"},
 			},
 		},
 		{

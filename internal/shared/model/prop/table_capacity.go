@@ -31,7 +31,7 @@ func capacityTable() []Property {
 			Help: "Resync rate limit for each volume that is moved, rebuilt or evacuated; overrides c-max-rate"},
 		{Key: KeyRebuildAfter, Constraint: between(0, 1<<20), Default: "30", Unit: "minutes", in: ctrl | rscDefOrGroup,
 			Help: "Time after which a replica on a failed disk is rebuilt on another node; 0 disables that"},
-		{Key: KeyLocalAccess, Constraint: trueFalse(), Default: "false", in: rscDef,
+		{Key: KeyLocalAccess, Constraint: trueFalse(), Default: "false", in: rscDefOrGroup,
 			Help: "Whether the application needs a disk on its node, so that moves wait until it has left that node"},
 		{Key: KeyRebalanceAuto, Constraint: trueFalse(), Default: "false", in: ctrl,
 			Help: "Whether replicas are moved automatically to even out the usage of the storage pools"},
