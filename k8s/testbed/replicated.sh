@@ -18,6 +18,8 @@ planned() { k get events --field-selector "reason=$1" -o jsonpath='{.items[*].me
 affinity_is() { [ "$(k get pv -o jsonpath='{..nodeAffinity..values[*]}' | xargs -n 1 | sort | xargs)" = "$*" ]; }
 three_replicas() { [ "$(linstor resource list | grep -c UpToDate)" = 3 ]; }
 
+# These cordons only steer the pods, so the nodes must stay in service.
+k annotate nodes --all holdfast.storage/ignore-drain=true >/dev/null
 k cordon n2 n3 >/dev/null
 chart linstor-operator --create-namespace --set imageCredentials.username=me --set imageCredentials.password=secret --wait
 # Worst case: the node that will fail runs the pod, the leading controller and the leading CSI controller.
@@ -35,6 +37,7 @@ k cordon n2 >/dev/null
 helm upgrade linbit-sds "$BIN/charts/linbit-sds-0.0.0.tgz" -f replicated.yaml >/dev/null
 await -n "$ns" deploy/linstor-controller deploy/linstor-csi-controller --for=jsonpath='{.status.readyReplicas}'=2
 k uncordon n2 n3 >/dev/null
+k annotate nodes --all holdfast.storage/ignore-drain- >/dev/null
 until_ok three_replicas
 affinity_is n1 n2 n3
 step "Helm installed Holdfast, and a pod runs on three replicas"
@@ -43,6 +46,9 @@ k patch pvc data-jenkins-0 -p '{"spec":{"volumeAttributesClassName":"buffers"}}'
 await pvc/data-jenkins-0 --for=jsonpath='{.status.currentVolumeAttributesClassName}'=buffers
 shows 12345 linstor -m resource-definition list
 step "the attributes of the volume were changed while in use"
+
+./controllers.sh
+step "two controllers were replaced one at a time, and no request failed"
 
 # fail_over NODE STARTS: kills the node, and waits until its pod starts elsewhere with the lines of all earlier starts.
 fail_over() {

@@ -26,3 +26,5 @@ storageClasses:
   parameters: {autoPlace: "2", storagePool: lvm-thin, encryption: "true"}
 - name: zonal
   parameters: {autoPlace: "2", storagePool: lvm-thin, replicasOnDifferent: topology.kubernetes.io/zone}
+- name: local-only
+  parameters: {autoPlace: "2", storagePool: lvm-thin, allowRemoteVolumeAccess: "false"}
