@@ -8,10 +8,12 @@ upstream_suite() {
   sed "s/SINGLE_NODE/$1/" upstream/driver.yaml >"$BED/driver.yaml"
   # With topology keys, the suite moves a volume only between nodes that have the same values, which no two nodes do.
   $1 || sed -i /TopologyKeys/d "$BED/driver.yaml"
+  # The suite's timeouts are for real processors.
+  $1 || echo "Timeouts: {$(printf '%s: 15m, ' Pod{Start,StartShort,Delete} Claim{Provision,ProvisionShort,Bound} DataSourceProvision PVDelete Snapshot{Create,Delete})}" >>"$BED/driver.yaml"
   k apply -f - >/dev/null <<X
 ---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: upstream}, provisioner: linstor.csi.linbit.com,
- allowVolumeExpansion: true, volumeBindingMode: WaitForFirstConsumer, parameters: {csi.storage.k8s.io/fstype: xfs, $3}}
+ allowVolumeExpansion: true, volumeBindingMode: WaitForFirstConsumer, parameters: {$3}}
 ---
 {apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshotClass, metadata: {name: upstream}, driver: linstor.csi.linbit.com, deletionPolicy: Delete}
 ---
