@@ -15,6 +15,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/serve"
 )
 
 // The claims of a consistency group, its members, are volumes of one resource, so that DRBD preserves the
@@ -97,19 +98,62 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 	if spec.source == nil {
 		spec.number = memberNumber(rd.VolumeDefinitions, spec.memberName)
 	}
-	switch {
-	case !complete:
-		_, err = s.ensureVolume(ctx, *spec)
-	case spec.source == nil:
-		err = s.createEmpty(ctx, *spec, true)
+	if !complete {
+		if _, err := s.ensureVolume(ctx, *spec); err != nil {
+			return 0, err
+		}
 	}
-	if err == nil {
-		err = s.assignMember(ctx, *spec)
-	}
+	isAdded := complete && spec.source == nil
+	size, err := s.provisionMember(ctx, *spec, isAdded)
 	if err != nil {
+		return 0, s.rollBackMember(ctx, *spec, isAdded && !hasVolume(rd, spec.number), err)
+	}
+	return size, nil
+}
+
+// provisionMember provides the claim's volume in a complete group, and returns its size in KiB. isAdded is set if
+// the volume was not created together with the group.
+func (s *Server) provisionMember(ctx context.Context, spec volumeSpec, isAdded bool) (int64, error) {
+	if isAdded {
+		if err := s.createEmpty(ctx, spec, true); err != nil {
+			return 0, err
+		}
+		if err := s.checkReplicas(ctx, spec); err != nil {
+			return 0, err
+		}
+	}
+	if err := s.assignMember(ctx, spec); err != nil {
 		return 0, err
 	}
-	return s.ensureSize(ctx, *spec)
+	return s.ensureSize(ctx, spec)
+}
+
+// rollBackMember deletes the volume of a member whose creation has failed with a final code, and returns the error
+// to report. It does so only if this request has defined the volume (isNew): an earlier request may have returned it
+// to Kubernetes. It never deletes the resource, which the other members use.
+func (s *Server) rollBackMember(ctx context.Context, spec volumeSpec, isNew bool, cause error) error {
+	if serve.IsInProgress(status.Code(cause)) {
+		return cause
+	}
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
+	switch owner := vd.Props[propMember]; {
+	case client.IsNotFound(err), owner != "" && owner != spec.memberName:
+		return cause
+	case err != nil, owner == "", !isNew:
+		return inProgress(cause)
+	}
+	if _, err := s.cfg.Client.VolumeDefinitions.Delete(ctx, spec.id, spec.number); err != nil {
+		s.cfg.Log.Warn("failed to delete an incomplete volume",
+			"volume", handle.Join(spec.id, spec.number), "error", err)
+		return inProgress(cause)
+	}
+	return cause
+}
+
+func hasVolume(rd v1.ResourceDefinition, number int32) bool {
+	return slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
+		return numberOf(vd) == number
+	})
 }
 
 // memberNumber derives the volume number of a new member from its name. With sequential numbers, a new member
@@ -178,9 +222,7 @@ func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
 // do not count as members.
 func (s *Server) deleteMember(ctx context.Context, resource string, number int32) (last bool, err error) {
 	rd, err := s.getDefinitionWithVolumes(ctx, resource)
-	if err != nil || !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
-		return numberOf(vd) == number
-	}) {
+	if err != nil || !hasVolume(rd, number) {
 		return false, err
 	}
 	if !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
