@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgo "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -26,6 +27,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/reconcile"
+	"github.com/holdfast-storage/holdfast/k8s/internal/scheduler/admission"
 )
 
 var version = "dev"
@@ -117,6 +119,20 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 	if err != nil {
 		return err
 	}
+	return start(ctx, m, namespace)
+}
+
+// start runs the manager, its probes and the scheduler's webhook until ctx is done.
+func start(ctx context.Context, m ctrl.Manager, namespace string) error {
+	// A cache would hold the claims of the whole cluster, and a rate limit would make the webhook miss its timeout.
+	cfg := rest.CopyConfig(m.GetConfig())
+	cfg.QPS = -1
+	uncached, err := client.New(cfg, client.Options{Scheme: m.GetScheme(), Mapper: m.GetRESTMapper()})
+	if err != nil {
+		return fmt.Errorf("cannot create the webhook's client: %w", err)
+	}
+	webhook := &admission.Webhook{Kube: uncached, Log: slog.New(logr.ToSlogHandler(ctrl.Log)), Namespace: namespace}
+	go webhook.Run(ctx, ":9443")
 	if err := m.AddHealthzCheck("ping", healthz.Ping); err != nil {
 		return fmt.Errorf("cannot serve /healthz: %w", err)
 	}

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"flag"
 	"fmt"
@@ -17,12 +16,9 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
-	"github.com/holdfast-storage/holdfast/k8s/internal/scheduler/admission"
 	"github.com/holdfast-storage/holdfast/k8s/internal/scheduler/extender"
 )
 
@@ -39,22 +35,20 @@ func main() {
 	keys := flag.String("near", "rack,topology.kubernetes.io/zone,topology.kubernetes.io/region",
 		"topology keys that define the distance between nodes, narrowest first")
 	address := flag.String("address", ":8099", "listen address for /filter, /prioritize and /healthz")
-	namespace := flag.String("admission-namespace", "",
-		"namespace of this pod; if set, the webhook that assigns the scheduler to pods is served on "+admissionAddress)
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	flag.Parse()
 	s.DistanceKeys = strings.Split(*keys, ",")
 	s.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	if err := run(ctx, s, conn, *address, *namespace); err != nil {
+	if err := run(ctx, s, conn, *address); err != nil {
 		s.Log.Error("scheduler extender failed", "error", err)
 		stop()
 		os.Exit(1) //nolint:gocritic // stop was called
 	}
 }
 
-func run(ctx context.Context, s *extender.Server, conn connect.Settings, address, namespace string) (err error) {
+func run(ctx context.Context, s *extender.Server, conn connect.Settings, address string) (err error) {
 	if s.Storage, err = connect.Client(conn, os.Getenv); err != nil {
 		return err
 	}
@@ -65,25 +59,10 @@ func run(ctx context.Context, s *extender.Server, conn connect.Settings, address
 	if err != nil {
 		return fmt.Errorf("cannot listen for scheduler requests: %w", err)
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return serve(ctx, l, s.Handler(), nil) })
-	if namespace != "" {
-		g.Go(func() error {
-			return serveAdmission(ctx, &admission.Webhook{Kube: s.Kube, Log: s.Log, Namespace: namespace})
-		})
-	}
-	return g.Wait()
-}
-
-// serve serves requests until ctx is done, with TLS unless config is nil.
-func serve(ctx context.Context, l net.Listener, h http.Handler, config *tls.Config) error {
-	srv, limited := httplimit.NewServer(l, h, 2*time.Minute, slog.Default())
-	if config != nil {
-		limited = tls.NewListener(limited, config)
-	}
+	srv, limited := httplimit.NewServer(l, s.Handler(), 2*time.Minute, slog.Default())
 	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
 	if err := srv.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("cannot serve on %s: %w", l.Addr(), err)
+		return fmt.Errorf("cannot serve scheduler requests: %w", err)
 	}
 	return nil
 }

@@ -1,4 +1,5 @@
-# Assigns the scheduler to new pods that use Holdfast volumes. The extender stores its certificate in caBundle.
+# Assigns the scheduler to new pods that use Holdfast volumes. The operator serves the webhook, and stores its
+# certificate in caBundle. The scheduler must not do either, because it could then put anything into pods.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -7,7 +8,7 @@ webhooks:
 - name: scheduler.holdfast.storage
   admissionReviewVersions: [v1]
   sideEffects: None
-  # While the scheduler is down, pods are created with the default scheduler.
+  # While the operator is down, pods are created with the default scheduler.
   failurePolicy: Ignore
   timeoutSeconds: 2
   clientConfig:
@@ -36,6 +37,6 @@ metadata:
     app.kubernetes.io/component: linstor-scheduler
 spec:
   selector:
-    app.kubernetes.io/component: linstor-scheduler
+    app.kubernetes.io/component: piraeus-operator
   ports:
   - {name: admission, port: 443, targetPort: 9443}

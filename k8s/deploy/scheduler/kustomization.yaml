@@ -1,5 +1,6 @@
 # A secondary scheduler that places pods close to their volumes. It handles pods with schedulerName: linstor,
-# which a webhook sets for pods with Holdfast volumes. Set the kube-scheduler image to the version of your cluster.
+# which the operator's webhook sets for pods with Holdfast volumes.
+# Set the kube-scheduler image to the version of your cluster.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: piraeus-datastore

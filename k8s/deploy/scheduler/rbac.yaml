@@ -38,21 +38,3 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: linstor-scheduler-authentication}
 subjects:
 - {kind: ServiceAccount, name: linstor-scheduler}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: linstor-scheduler-admission
-rules:
-- apiGroups: [admissionregistration.k8s.io]
-  resources: [mutatingwebhookconfigurations]
-  resourceNames: [linstor-scheduler-admission]
-  verbs: [patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: linstor-scheduler-admission
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: linstor-scheduler-admission}
-subjects:
-- {kind: ServiceAccount, name: linstor-scheduler}

@@ -35,10 +35,8 @@ spec:
       containers:
       - name: extender
         image: holdfast-scheduler:dev
-        args: [--bearer-token=/etc/linstor/token, --admission-namespace=$(POD_NAMESPACE)]
+        args: [--bearer-token=/etc/linstor/token]
         env:
-        - name: POD_NAMESPACE
-          valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: LS_CONTROLLERS
           value: http://linstor-controller:3370
         - name: GOMEMLIMIT
@@ -57,7 +55,7 @@ spec:
       - name: kube-scheduler
         image: registry.k8s.io/kube-scheduler
         command: [kube-scheduler, --config=/etc/kubernetes/scheduler.yaml]
-        # The webhook is reachable only while this container can schedule the pods that it assigns.
+        # The webhook assigns pods only while this container can schedule them.
         readinessProbe:
           httpGet: {path: /healthz, port: 10259, scheme: HTTPS}
           periodSeconds: 5

@@ -1,17 +1,23 @@
 // Package admission implements the webhook that assigns the scheduler to new pods that use volumes of the driver.
 //
 // It never rejects a pod. A pod about which it cannot decide keeps the default scheduler.
+//
+// A mutating webhook can put anything into a pod, and no policy can distinguish its changes from the original.
+// The webhook therefore runs in the operator, which is a cluster administrator anyway, and not in the scheduler.
 package admission
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	admissionv1 "k8s.io/api/admission/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -31,6 +37,8 @@ type Webhook struct {
 	Log  *slog.Logger
 	// Namespace is the namespace of the storage cluster, whose pods must not depend on the scheduler.
 	Namespace string
+
+	cert atomic.Pointer[tls.Certificate]
 }
 
 // ServeHTTP responds to an AdmissionReview.
@@ -44,8 +52,11 @@ func (h *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	response := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
 	needed, err := h.needsScheduler(r.Context(), review.Request.Namespace, &pod.Spec)
+	if needed {
+		err = h.checkScheduler(r.Context())
+	}
 	if err != nil {
-		h.Log.Warn("cannot inspect a pod's volumes; it keeps the default scheduler",
+		h.Log.Warn("a pod keeps the default scheduler",
 			"namespace", review.Request.Namespace, "error", err)
 	} else if needed {
 		response.Patch, response.PatchType = []byte(assignPatch), new(admissionv1.PatchTypeJSONPatch)
@@ -55,6 +66,18 @@ func (h *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := json.NewEncoder(w).Encode(review); err != nil {
 		h.Log.Warn("failed to send the response to the API server", "error", err)
 	}
+}
+
+// checkScheduler fails unless the scheduler is ready, because a pod would wait for it.
+func (h *Webhook) checkScheduler(ctx context.Context) error {
+	d := &appsv1.Deployment{}
+	if err := h.Kube.Get(ctx, client.ObjectKey{Namespace: h.Namespace, Name: "linstor-scheduler"}, d); err != nil {
+		return fmt.Errorf("cannot get the scheduler's deployment: %w", err)
+	}
+	if d.Status.ReadyReplicas == 0 {
+		return fmt.Errorf("the deployment %s is not ready", d.Name)
+	}
+	return nil
 }
 
 func (h *Webhook) needsScheduler(ctx context.Context, namespace string, pod *corev1.PodSpec) (bool, error) {

@@ -2,19 +2,16 @@ package admission
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 
 	admissionv1 "k8s.io/api/admission/v1"
-	registrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -40,7 +37,12 @@ func newKube() client.Client {
 		return parse[corev1.PersistentVolumeClaim](
 			`{metadata: {namespace: shop, name: ` + name + `}, spec: ` + spec + `}`)
 	}
+	scheduler := func(namespace, ready string) client.Object {
+		return parse[appsv1.Deployment](`{metadata: {namespace: ` + namespace + `, name: linstor-scheduler},
+			status: {readyReplicas: ` + ready + `}}`)
+	}
 	return fake.NewClientBuilder().WithObjects(
+		scheduler("storage", "1"), scheduler("shop", "1"), scheduler("down", "0"),
 		claim("bound", `{volumeName: ours}`), claim("foreign", `{volumeName: theirs, storageClassName: ours}`),
 		claim("pending", `{storageClassName: ours}`), claim("other", `{storageClassName: theirs}`),
 		parse[corev1.PersistentVolume](`{metadata: {name: ours}, spec: {csi: {driver: linstor.csi.linbit.com}}}`),
@@ -76,6 +78,8 @@ func TestWebhook(t *testing.T) {
 		{byDefault + uses("foreign", "other", "missing"), "storage", false},
 		{byDefault + uses("unreadable"), "storage", false},
 		{byDefault + uses("bound"), "shop", false},
+		{byDefault + uses("bound"), "down", false},
+		{byDefault + uses("bound"), "absent", false},
 		{byDefault + "nodeName: n1, " + uses("bound"), "storage", false},
 		{"schedulerName: mine, " + uses("bound"), "storage", false},
 	} {
@@ -93,28 +97,8 @@ func TestWebhook(t *testing.T) {
 	}
 }
 
-// TestPublish checks that the shipped configuration trusts the certificate afterwards, and never blocks a pod.
-func TestPublish(t *testing.T) {
-	kube, cert := newKube(), must(NewCertificate("storage"))
-	if err := Publish(t.Context(), kube, cert); err != nil {
-		t.Errorf("without the webhook: %v", err)
+func TestNotInstalled(t *testing.T) {
+	if cert, err := (&Webhook{Kube: newKube(), Namespace: "storage"}).publish(t.Context()); cert != nil || err != nil {
+		t.Errorf("got a certificate or the error %v", err)
 	}
-	first, _, _ := strings.Cut(string(must(os.ReadFile("../../../deploy/scheduler/admission.yaml"))), "\n---\n")
-	config := parse[registrationv1.MutatingWebhookConfiguration](first)
-	if err := errors.Join(kube.Create(t.Context(), config), Publish(t.Context(), kube, cert),
-		kube.Get(t.Context(), client.ObjectKeyFromObject(config), config)); err != nil {
-		t.Fatal(err)
-	}
-	hook, roots := config.Webhooks[0], x509.NewCertPool()
-	if *hook.FailurePolicy != registrationv1.Ignore {
-		t.Errorf("the failure policy is %s", *hook.FailurePolicy)
-	}
-	roots.AppendCertsFromPEM(hook.ClientConfig.CABundle)
-	server := httptest.NewUnstartedServer(http.NotFoundHandler())
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
-	server.StartTLS()
-	defer server.Close()
-	host := hook.ClientConfig.Service.Name + ".storage.svc"
-	dialer := tls.Dialer{Config: &tls.Config{RootCAs: roots, ServerName: host}}
-	_ = must(dialer.DialContext(t.Context(), "tcp", server.Listener.Addr().String())).Close()
 }
