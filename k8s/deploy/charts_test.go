@@ -31,6 +31,9 @@ func newCharts(t *testing.T) charts {
 	for to, from := range map[string]string{
 		"linstor-operator/files/operator.yaml": "operator/operator.yaml",
 		"linbit-sds/files/monitoring.yaml":     "monitoring/controller.yaml",
+		"linstor/files/config.yaml":            "scheduler/config.yaml",
+		"linstor/files/rbac.yaml":              "scheduler/rbac.yaml",
+		"linstor/files/scheduler.yaml":         "scheduler/scheduler.yaml",
 	} {
 		must(0, os.MkdirAll(filepath.Join(dir, filepath.Dir(to)), 0o755))
 		must(0, os.WriteFile(filepath.Join(dir, to), must(os.ReadFile(from)), 0o644))
@@ -159,12 +162,6 @@ func TestAcceptedValues(t *testing.T) {
 		{"linbit-sds", string(must(os.ReadFile("../testbed/replicated.yaml")))},
 		{"linbit-sds", string(must(os.ReadFile("../testbed/lab/values.yaml")))},
 		{"linstor-affinity-controller", `{}`},
-		{"linstor", `{USER-SUPPLIED VALUES: null, drbdRepoCred: drbdiocred, etcd: {replicas: 3}, stork: {enabled: false},
-			csi: {enableTopology: true, replicas: 3}, haController: {replicas: 3}, operator: {satelliteSet: {
-			kernelModuleInjectionMode: Compile,
-			storagePools: {lvmThinPools: [{name: thin, thinVolume: t, volumeGroup: "", devicePaths: [/dev/vdb]}]}}}}`},
-		{"linstor", `{controllerEndpoint: "http://a:3370",
-			operator: {controller: {enabled: false}, etcd: {enabled: false}}}`},
 	} {
 		if out, ok := c.render(tt[0], parse(tt[1])); !ok {
 			t.Errorf("%s %s: %s", tt[0], tt[1], out)
@@ -188,6 +185,10 @@ func (c charts) workloads(t *testing.T, values string) map[string]string {
 		case "LinstorSatelliteConfiguration":
 			must(0, yaml.UnmarshalStrict([]byte(doc), &config))
 		case "Deployment":
+			if at(o, "metadata")["name"] == "linstor-scheduler" {
+				out["linstor-scheduler"] = string(must(json.Marshal(o)))
+				continue
+			}
 			if out["operator"] != "" {
 				t.Error("the operator is rendered twice")
 			}

@@ -14,10 +14,11 @@ manifest operator >"$out/holdfast.yaml"
 manifest migration >"$out/holdfast-import.yaml"
 
 cp -r charts/* "$work"
-mkdir "$work"/{linstor-operator/{crds,files},linbit-sds/files,linstor/charts}
+mkdir "$work"/{linstor-operator/{crds,files},linbit-sds/files,linstor/{charts,files}}
 # Helm never deletes the CRDs in crds/. This protects the database, which is stored in custom resources.
 cp crds/piraeus.io_*.yaml database/chunks.yaml "$work/linstor-operator/crds"
 cp operator/{operator,rbac,storageclasses,uninstall}.yaml "$work/linstor-operator/files"
+cp scheduler/{config,rbac,scheduler}.yaml "$work/linstor/files"
 cp charts/linstor-operator/templates/uninstall-check.yaml "$work/linbit-sds/templates"
 sed -i "s|^  registry: \"\"$|  registry: \"$registry\"|" "$work/linstor-operator/values.yaml"
 for dir in monitoring monitoring-with-api-tls; do manifest $dir >"$work/linbit-sds/files/$dir.yaml"; done

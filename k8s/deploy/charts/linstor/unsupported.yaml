@@ -1,7 +1,8 @@
 # Values that Holdfast cannot apply. A value is fine if it is absent or listed in "accept", which defaults to the
 # empty values. Otherwise it is rejected with "reject", or reported with "note" if its purpose is met anyway.
+# A rule with "withoutStork" applies only if stork.enabled is false.
 - keys: [etcd.enabled, etcd.replicas, etcd.persistentVolume, etcd.resources, etcd.image, operator.etcd.enabled]
-  note: no etcd is installed, because the database is stored in Kubernetes objects
+  note: no etcd is installed, because the database is stored in Kubernetes objects or at dbConnectionURL
 - keys: [haController.replicas]
   note: the HA agent runs on every storage node
 - keys: [linstorSslMethod]
@@ -11,11 +12,15 @@
   note: upgrades need no confirmation
 - keys: [operator.args.createMonitoring]
   note: for a ServiceMonitor, run 'kubectl apply -k k8s/deploy/monitoring'
-- keys: [stork.storkImage, stork.schedulerImage, stork.schedulerTag, stork.replicas, stork.storkResources,
-    stork.schedulerResources, stork.podsecuritycontext]
-  note: Stork is not installed
-- keys: [stork.enabled]
-  reject: Stork cannot be installed; set it to false, and run 'kubectl apply -k k8s/deploy/scheduler' for a scheduler that places pods near their data
+- keys: [stork.schedulerImage, stork.storkResources, stork.schedulerResources, stork.podsecuritycontext]
+  withoutStork: true
+  note: stork.enabled is false
+- keys: [stork.storkImage]
+  note: Holdfast's scheduler takes the place of Stork
+- keys: [stork.schedulerTag]
+  note: kube-scheduler has the version of the cluster
+- keys: [stork.replicas]
+  note: one scheduler runs, and moves 30 seconds after its node is reported as failed
 - keys: [operator.image, operator.controller.controllerImage, operator.satelliteSet.satelliteImage, csi.pluginImage,
     haController.image]
   reject: all components use the images of the operator's release; remove it, and set linstor-operator.image.registry and linstor-operator.image.tag
@@ -43,13 +48,11 @@
 - keys: [operator.satelliteSet.affinity.podAffinity, operator.satelliteSet.affinity.podAntiAffinity,
     operator.satelliteSet.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution]
   reject: every selected node runs a satellite; select the nodes with nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution
-- keys: [operator.controller.dbConnectionURL, operator.controller.dbCertSecret, operator.controller.dbUseClientCert]
-  reject: this chart stores the database in Kubernetes objects; remove it, or use the charts linstor-operator and linbit-sds, and set HOLDFAST_DB_CONNECTION_URL in linstorCluster.controller.podTemplate
-- keys: [operator.controller.sslSecret, operator.satelliteSet.sslSecret]
-  reject: the connections to the satellites always use TLS; remove it, or use the charts linstor-operator and linbit-sds, and name your certificates in internalTLS
-- keys: [linstorHttpsMethod, linstorHttpsControllerSecret, linstorHttpsClientSecret]
-  accept: ["", manual]
-  reject: the API needs a certificate for the Service linstor-controller; use the charts linstor-operator and linbit-sds, and set linstorCluster.apiTLS
+- keys: [linstorHttpsMethod]
+  accept: ["", manual, helm, cert-manager]
+  reject: the method is unknown; use helm or cert-manager
+- keys: [linstorHttpsControllerSecret, linstorHttpsClientSecret]
+  reject: the API needs a certificate for the Service linstor-controller, not for RELEASE-cs; set linstorHttpsMethod to helm or cert-manager instead, or use the charts linstor-operator and linbit-sds, and set linstorCluster.apiTLS
 - keys: [global.imagePullPolicy]
   accept: ["", IfNotPresent]
   reject: &patch this chart cannot change it; remove it, or use the charts linstor-operator and linbit-sds, and patch the pods there

@@ -7,6 +7,9 @@ operator:
     # customAnnotations.
     enabled: true
     luksSecret: ""
+    # A PostgreSQL, MariaDB or etcd server instead of Kubernetes objects. A change does not move the data.
+    # Also: dbCertSecret, dbUseClientCert.
+    dbConnectionURL: ""
     additionalProperties: {}
   satelliteSet:
     # Also: resources, additionalEnv, sidecars, extraVolumes, customLabels, customAnnotations.
@@ -17,6 +20,12 @@ operator:
     kernelModuleInjectionImage: ""
     storagePools: {} # lvmPools, lvmThinPools, zfsPools
 controllerEndpoint: ""
+# helm or cert-manager secures the API with generated certificates.
+linstorHttpsMethod: manual
+stork:
+  # Installs Holdfast's scheduler, for pods with schedulerName: stork.
+  # Also: schedulerImage, schedulerResources, storkResources, podsecuritycontext.
+  enabled: false
 priorityClassName: ""
 # The name of an existing pull secret.
 drbdRepoCred: ""

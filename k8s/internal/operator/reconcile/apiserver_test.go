@@ -114,7 +114,7 @@ operator:
     kernelModuleInjectionMode: Compile
     kernelModuleInjectionImage: registry.example/drbd9-jammy:v9
     storagePools: {lvmThinPools: [{name: lvm-thin, thinVolume: thinpool, volumeGroup: drbdpool, devicePaths: [/dev/nvme1n1]}]}
-stork: {enabled: false}
+stork: {enabled: true, schedulerTag: v1.18.6}
 haController: {replicas: 3}
 `
 
@@ -129,6 +129,7 @@ func (l liveFixture) install() {
 	l.runCommand("", "../../../deploy/package.sh", l.charts, "1.0.0", "1", "registry.example")
 	l.runCommand(version1Values, "helm", "install", "--kubeconfig", os.DevNull, "--kube-apiserver", l.server, "-n", ns,
 		"-f", "-", "linstor-op", l.charts+"/linstor-1.0.0.tgz")
+	l.waitFor("/api/v1/namespaces/"+ns+"/configmaps/linstor-scheduler", "schedulerName: stork")
 	monitoring := l.runCommand("{monitoring: {enabled: true}, linstorCluster: {apiTLS: {}}}", "helm", "template",
 		"--kube-version", "1.34.0", "-f", "-", l.charts+"/linbit-sds-1.0.0.tgz")
 	if !strings.Contains(monitoring, "port: secure-api") || !strings.Contains(monitoring, "kind: PrometheusRule") {

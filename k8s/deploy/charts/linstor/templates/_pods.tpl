@@ -75,3 +75,36 @@
   - {{ dict "target" (pick . "kind" "name") "patch" (toJson $operations) | toJson }}
 {{- end }}
 {{- end }}
+
+{{- /* linstor.databaseServer returns the URL of the database, or nothing if it is stored in Kubernetes objects. */}}
+{{- define "linstor.databaseServer" }}
+{{- with .Values.operator.controller.dbConnectionURL }}{{ if ne . "k8s" }}{{ . }}{{ end }}{{ end }}
+{{- end }}
+
+{{- define "linstor.hasHTTPS" }}
+{{- if has .Values.linstorHttpsMethod (list "helm" "cert-manager") }}true{{ end }}
+{{- end }}
+
+{{- define "linstor.controllerPod" }}
+{{- $v := deepCopy .Values.operator.controller }}
+{{- /* Scripts find the controller's pod by this label. */}}
+{{- $pod := dict "root" . "container" "linstor-controller" "values" $v "labels" (dict "app.kubernetes.io/instance" (print .Release.Name "-cs")) }}
+{{- $env := list }}
+{{- if include "linstor.databaseServer" . }}
+{{- /* The empty value replaces the default, which cannot stand beside valueFrom. */}}
+{{- $env = list (dict "name" "HOLDFAST_DB_CONNECTION_URL" "value" "" "valueFrom" (dict "secretKeyRef" (dict "name" "linstor-database-url" "key" "url"))) }}
+{{- /* An upgrade may have changed the secret, and a checksum would expose the password to guessing. */}}
+{{- $_ := set $v "customAnnotations" (merge (dict "holdfast.storage/release-revision" (toString .Release.Revision)) ($v.customAnnotations | default dict)) }}
+{{- end }}
+{{- with $v.dbCertSecret }}
+{{- $_ := set $pod "volumes" (list (dict "name" "database-tls" "secret" (dict "secretName" .))) }}
+{{- $_ := set $pod "mounts" (list (dict "name" "database-tls" "mountPath" "/etc/linstor-database" "readOnly" true)) }}
+{{- $files := dict "CA_CERTIFICATE" "ca.pem" }}
+{{- if $v.dbUseClientCert }}{{ $_ := merge $files (dict "CLIENT_CERTIFICATE" "client.cert" "CLIENT_KEY_PKCS8_PEM" "client.key") }}{{ end }}
+{{- range $name, $file := $files }}
+{{- $env = append $env (dict "name" (print "HOLDFAST_DB_" $name) "value" (print "/etc/linstor-database/" $file)) }}
+{{- end }}
+{{- end }}
+{{- $_ := set $v "additionalEnv" (concat $env ($v.additionalEnv | default list)) }}
+{{- include "linstor.pod" $pod }}
+{{- end }}

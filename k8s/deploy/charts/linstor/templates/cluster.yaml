@@ -22,9 +22,18 @@ spec:
     {{- with $controller.replicas }}
     replicas: {{ . }}
     {{- end }}
-    {{- /* Scripts find the controller's pod by this label. */}}
-    {{- $labels := dict "app.kubernetes.io/instance" (print .Release.Name "-cs") }}
-    podTemplate: {{ include "linstor.pod" (dict "root" . "container" "linstor-controller" "values" $controller "labels" $labels) }}
+    podTemplate: {{ include "linstor.controllerPod" . }}
+  {{- end }}
+  {{- with $controller.sslSecret }}
+  internalTLS: {secretName: {{ quote . }}}
+  {{- end }}
+  {{- if eq .Values.linstorHttpsMethod "cert-manager" }}
+  apiTLS: {certManager: {kind: Issuer, name: linstor-api-ca}}
+  {{- else if eq .Values.linstorHttpsMethod "helm" }}
+  apiTLS:
+    csiControllerSecretName: linstor-client-tls
+    csiNodeSecretName: linstor-client-tls
+    affinityControllerSecretName: linstor-client-tls
   {{- end }}
   linstorPassphraseSecret: {{ quote $controller.luksSecret }}
   {{- with (($satellites.affinity).nodeAffinity).requiredDuringSchedulingIgnoredDuringExecution }}
@@ -79,4 +88,7 @@ kind: LinstorSatelliteConfiguration
 metadata: {name: {{ quote .Release.Name }}}
 spec:
   storagePools: {{ toJson $pools }}
+  {{- with $satellites.sslSecret }}
+  internalTLS: {secretName: {{ quote . }}}
+  {{- end }}
   podTemplate: {{ include "linstor.satellitePod" . }}
