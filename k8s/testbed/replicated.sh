@@ -25,7 +25,7 @@ chart linstor-operator --create-namespace --set imageCredentials.username=me --s
 # Worst case: the node that will fail runs the pod, the leading controller and the leading CSI controller.
 k cordon n1 >/dev/null
 k uncordon n2 >/dev/null
-chart linbit-sds -f replicated.yaml --set linstorCluster.controller.replicas=1,linstorCluster.csiController.replicas=1
+chart linbit-sds -f replicated.yaml --set linstorCluster.csiController.replicas=1
 chart linstor-affinity-controller
 storage_ready n1 n2 n3
 shows 'created from /dev/nvme2n1' planned StoragePoolPlanned
@@ -35,6 +35,7 @@ until_ok starts jenkins-0 1
 k uncordon n1 >/dev/null
 k cordon n2 >/dev/null
 helm upgrade linbit-sds "$BIN/charts/linbit-sds-0.0.0.tgz" -f replicated.yaml >/dev/null
+k delete -n "$ns" "$(k get -n "$ns" pods -l app.kubernetes.io/component=linstor-controller -o name | tail -n 1)" >/dev/null
 await -n "$ns" deploy/linstor-controller deploy/linstor-csi-controller --for=jsonpath='{.status.readyReplicas}'=2
 k uncordon n2 n3 >/dev/null
 k annotate nodes --all holdfast.storage/ignore-drain- >/dev/null
@@ -46,9 +47,6 @@ k patch pvc data-jenkins-0 -p '{"spec":{"volumeAttributesClassName":"buffers"}}'
 await pvc/data-jenkins-0 --for=jsonpath='{.status.currentVolumeAttributesClassName}'=buffers
 shows 12345 linstor -m resource-definition list
 step "the attributes of the volume were changed while in use"
-
-./controllers.sh
-step "two controllers were replaced one at a time, and no request failed"
 
 # fail_over NODE STARTS: kills the node, and waits until its pod starts elsewhere with the lines of all earlier starts.
 fail_over() {
@@ -86,6 +84,9 @@ fail_over n4 4
 until_ok shows '^$' k get node n4 -o jsonpath='{.spec.taints}'
 until_ok three_replicas
 step "a node failed and restarted, and its taints were removed"
+
+./controllers.sh
+step "two controllers were replaced one at a time, and no request failed"
 
 shows 'still exist' k delete linstorcluster linbit-sds
 for release in linbit-sds linstor-operator; do shows 'still exist' helm uninstall $release; done
