@@ -37,18 +37,9 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 			return &csi.DeleteVolumeResponse{}, err
 		}
 	}
-	replicas, err := s.cfg.Client.Resources.List(ctx, id)
-	if err != nil {
-		return nil, rpcError(err, "cannot list the replicas of volume %s", id)
-	}
 	if node := rd.Props[propExportNode]; node != "" {
 		return nil, status.Errorf(codes.FailedPrecondition,
 			"volume %s is still exported over NFS on node %s; its server is being stopped", id, node)
-	}
-	for _, r := range replicas {
-		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
-			return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still in use on node %s", id, r.NodeName)
-		}
 	}
 	snaps, err := s.cfg.Client.Snapshots.List(ctx, id)
 	if err != nil {
@@ -56,7 +47,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	}
 	s.recordVolume(ctx, id)
 	if len(snaps) > 0 {
-		err = s.deleteKeepingSnapshots(ctx, id)
+		err = s.deleteKeepingSnapshots(ctx, rd)
 	} else {
 		err = s.deleteDefinition(ctx, rd)
 	}
@@ -96,15 +87,34 @@ func (s *Server) deleteDefinition(ctx context.Context, rd v1.ResourceDefinition)
 
 // deleteKeepingSnapshots deletes only the replicas of a volume. It uses one request, so that all of them remain if
 // the device is opened meanwhile.
-func (s *Server) deleteKeepingSnapshots(ctx context.Context, id string) error {
+func (s *Server) deleteKeepingSnapshots(ctx context.Context, rd v1.ResourceDefinition) error {
+	id := rd.Name
 	// From here on the resource no longer counts as a volume, even if the remaining steps have to be retried.
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{
 		OverrideProps: map[string]string{propDeleted: "true"}, DeleteProps: []string{propCompleted, propStarted}})
 	if err != nil {
 		return rpcError(err, "cannot mark volume %s as deleted", id)
 	}
-	if _, err := s.cfg.Client.ResourceDefinitions.Truncate(ctx, id); err != nil && !client.IsNotFound(err) {
-		return rpcError(err, "cannot delete the replicas of volume %s", id)
+	_, err = s.cfg.Client.ResourceDefinitions.Truncate(ctx, id)
+	if err == nil || client.IsNotFound(err) {
+		return nil
 	}
-	return nil
+	if client.HasCode(err, v1.FailInUse) && rd.Props[propDeleted] == "" {
+		s.unmarkDeleted(ctx, rd)
+	}
+	return rpcError(err, "cannot delete the replicas of volume %s", id)
+}
+
+// unmarkDeleted keeps a volume usable whose deletion the controller has refused, for example because it is protected.
+// rd is its definition before the attempt.
+func (s *Server) unmarkDeleted(ctx context.Context, rd v1.ResourceDefinition) {
+	change := v1.ResourceDefinitionModify{OverrideProps: map[string]string{}, DeleteProps: []string{propDeleted}}
+	for _, key := range []string{propCompleted, propStarted} {
+		if value := rd.Props[key]; value != "" {
+			change.OverrideProps[key] = value
+		}
+	}
+	if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, rd.Name, change); err != nil {
+		s.cfg.Log.Warn("a volume that was not deleted is still marked as deleted", "volume", rd.Name, "error", err)
+	}
 }
