@@ -105,7 +105,7 @@ func (c *Class) setParameter(known map[string]setter, key, value string) error {
 	}
 	name := strings.TrimPrefix(key, driverPrefix)
 	if strings.Contains(name, "/") {
-		return nil // the parameter belongs to another component
+		return c.checkForeign(known, key)
 	}
 	set, ok := known[strings.ToLower(name)]
 	if !ok {

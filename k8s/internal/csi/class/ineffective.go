@@ -1,6 +1,7 @@
 package class
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -41,4 +42,20 @@ func noEffect(parameter, reason string) string {
 
 func withoutEffect(parameter, reason string) setter {
 	return stringParam(func(c *Class, _ string) { c.ineffective = append(c.ineffective, noEffect(parameter, reason)) })
+}
+
+// checkForeign handles a parameter with a prefix that the driver does not know. It belongs to another component, unless
+// it looks like a mistyped parameter of the driver.
+func (c *Class) checkForeign(known map[string]setter, key string) error {
+	prefix, name, _ := strings.Cut(strings.ToLower(key), "/")
+	isMistyped := known[name] != nil || slices.ContainsFunc([]string{"linstor", "linbit", "drbd"},
+		func(word string) bool { return strings.Contains(prefix, word) })
+	switch {
+	case name == "encryption":
+		return fmt.Errorf("unknown prefix, so the volumes would not be encrypted; use %sencryption", driverPrefix)
+	case isMistyped:
+		c.ineffective = append(c.ineffective, noEffect(key, "its prefix is unknown; use "+
+			strings.Join([]string{driverPrefix, propertyPrefix, qosPrefix}, ", ")+" or "+drbdPrefix))
+	}
+	return nil
 }

@@ -36,6 +36,10 @@ const (
 	// defaultMaxIncrements bounds a chain, whose space is freed only with its last snapshot. Daily snapshots get a
 	// full backup once a week.
 	defaultMaxIncrements = 6
+
+	snapshotParameters = "type, remote-name, allow-incremental, allow-unencrypted, delete-local, max-increments, " +
+		"full-snapshot-after, s3-endpoint, s3-bucket, s3-prefix, s3-signing-region, s3-ca-certificate, " +
+		"s3-use-path-style, s3-lock-days, linstor-target-url, linstor-target-cluster-id, linstor-target-storage-pool"
 )
 
 // ParseSnapshotClass parses the parameters of a volume snapshot class.
@@ -105,7 +109,7 @@ func (s *SnapshotClass) set(name, v string) (err error) {
 	case "full-snapshot-after":
 		s.FullAfter, err = time.ParseDuration(v)
 	default:
-		err = fmt.Errorf("unknown")
+		err = fmt.Errorf("unknown; valid parameters are %s", snapshotParameters)
 	}
 	return err
 }

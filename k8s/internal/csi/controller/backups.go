@@ -152,7 +152,8 @@ func (s *Server) backupResponse(
 func (s *Server) backupToCSI(ctx context.Context, kind, remote string, b v1.Backup) (*csi.Snapshot, error) {
 	if !b.Shipping && !b.Success {
 		return nil, status.Errorf(codes.Internal,
-			"backup of volume %s in %s is not usable: %s", b.OriginRsc, remote, b.FailMessages)
+			"backup of volume %s in %s is not usable: %s; check the secret and the events of the volume snapshot class",
+			b.OriginRsc, remote, b.FailMessages)
 	}
 	out := &csi.Snapshot{
 		SourceVolumeId: b.OriginRsc,

@@ -48,6 +48,9 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if spec.class, err = s.withGroupSettings(ctx, spec.class); err != nil {
 		return nil, err
 	}
+	if spec.topology, err = s.topologyForCopy(ctx, spec); err != nil {
+		return nil, err
+	}
 	if err := checkChanges(spec.id, spec.changes, spec.isReplicated()); err != nil {
 		return nil, err
 	}

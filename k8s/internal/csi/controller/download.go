@@ -11,6 +11,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
@@ -107,7 +108,7 @@ func (s *Server) startDownload(ctx context.Context, remote string, in v1.BackupR
 		if classErr != nil {
 			return classErr
 		}
-		in.Passphrase = secrets[secretPassphrase]
+		in.Passphrase = secrets[class.SecretPassphrase]
 		if in.Passphrase != "" {
 			_, err = s.cfg.Client.Backups.Restore(ctx, remote, in)
 		}
@@ -116,7 +117,7 @@ func (s *Server) startDownload(ctx context.Context, remote string, in v1.BackupR
 		return status.Errorf(codes.FailedPrecondition,
 			"backup %s is of a volume that another cluster has encrypted; store that cluster's master passphrase "+
 				"as %s in the secret of the volume snapshot class for remote %s",
-			in.LastBackup, secretPassphrase, remote)
+			in.LastBackup, class.SecretPassphrase, remote)
 	}
 	if err != nil {
 		return rpcError(err, "cannot download backup %s from %s", in.LastBackup, remote)

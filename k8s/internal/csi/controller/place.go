@@ -16,9 +16,9 @@ import (
 
 // nodeInfo holds the attributes of a node that matter for placement.
 type nodeInfo struct {
-	name     string
-	online   bool
-	segments access.Segments
+	name                  string
+	online, inMaintenance bool
+	segments              access.Segments
 }
 
 type nodeList []nodeInfo
@@ -39,7 +39,7 @@ func (s *Server) listNodes(ctx context.Context) (nodeList, error) {
 	}
 	var out nodeList
 	for _, n := range list {
-		out = append(out, nodeInfo{name: n.Name, online: n.ConnectionStatus == "ONLINE",
+		out = append(out, nodeInfo{name: n.Name, online: n.ConnectionStatus == "ONLINE", inMaintenance: n.Maintenance,
 			segments: topology.Of(n, s.cfg.Class.TopologyPrefix, pools[strings.ToLower(n.Name)])})
 	}
 	return out, nil
@@ -89,8 +89,8 @@ func (ns nodeList) candidateGroups(spec volumeSpec) [][]string {
 	return out
 }
 
-// byPreference returns the nodes in names that are online and satisfy the requested topology, most preferred
-// first. If no topology is requested, it returns all that are online.
+// byPreference returns the nodes in names that are in service and satisfy the requested topology, most preferred
+// first. If no topology is requested, it returns all that are in service.
 func (ns nodeList) byPreference(spec volumeSpec, names []string) []string {
 	groups := ns.candidateGroups(spec)
 	if len(groups) == 0 {
@@ -99,7 +99,8 @@ func (ns nodeList) byPreference(spec volumeSpec, names []string) []string {
 	var out []string
 	for _, g := range groups {
 		for _, n := range ns {
-			eligible := n.online && containsFold(g, n.name) && containsFold(names, n.name)
+			inService := n.online && !n.inMaintenance
+			eligible := inService && containsFold(g, n.name) && containsFold(names, n.name)
 			if eligible && !slices.Contains(out, n.name) {
 				out = append(out, n.name)
 			}

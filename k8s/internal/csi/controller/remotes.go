@@ -20,13 +20,6 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Keys in the secret of a volume snapshot class.
-const (
-	secretEncryptionKey = "encryption-key"
-	// secretPassphrase is the master passphrase of the other cluster.
-	secretPassphrase = "passphrase"
-)
-
 // ensureRemote creates the remote for the bucket or cluster of a volume snapshot class. For an existing
 // bucket, it keeps the credentials and the protection in sync with the class.
 func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secrets map[string]string) error {
@@ -35,15 +28,8 @@ func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secret
 	if err != nil {
 		return rpcError(err, "cannot list the remotes")
 	}
-	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
-	if key, ok := secrets[secretEncryptionKey]; ok {
-		c.Remote.EncryptionKey = key + "\n" // an empty key must be rejected, not mean no encryption
-	}
-	c.Target.Token = secrets["token"]
-	c.Target.Fingerprint = secrets["fingerprint"]
-	c.Target.Passphrase = secrets[secretPassphrase]
-	if ca := secrets["ca.crt"]; ca != "" && c.Remote.CACertificate == nil {
-		c.Remote.CACertificate = &ca
+	if err := c.SetSecret(secrets); err != nil {
+		return status.Errorf(codes.InvalidArgument, "volume snapshot class: %v", err)
 	}
 	if i := slices.IndexFunc(all.S3Remotes, func(r v1.S3Remote) bool {
 		return strings.EqualFold(r.RemoteName, name)
@@ -65,16 +51,32 @@ func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secret
 	case c.Remote.AccessKey == "" || c.Remote.SecretKey == "":
 		return status.Errorf(codes.InvalidArgument,
 			"volume snapshot class: remote %s does not exist yet, and there is no secret with the keys access-key "+
-				"and secret-key to create it; specify the secret in csi.storage.k8s.io/snapshotter-secret-name and "+
-				"-namespace", name)
+				"and secret-key to create it; add both keys to the secret, and specify it in "+
+				"csi.storage.k8s.io/snapshotter-secret-name and -namespace", name)
 	default:
 		c.Remote.Managed = true
 		_, err = s.cfg.Client.Remotes.CreateS3(ctx, c.Remote)
 	}
 	if err != nil {
-		return rpcError(err, "cannot create remote %s", name)
+		return inClassTerms(rpcError(err, "cannot create remote %s", name))
 	}
 	return nil
+}
+
+// inClassTerms replaces the API fields and command-line options in an error about a remote by the parameters of a
+// volume snapshot class and the keys of its secret.
+func inClassTerms(err error) error {
+	terms := strings.NewReplacer(
+		"with --ca-file (field 'ca_certificate')", "as ca.crt in the secret",
+		"Pass a file to --ca-file", "Set ca.crt in the secret to a file",
+		"Pass a file from 'remote generate-key' or 'openssl rand -hex 32' to --encryption-key-file",
+		"Store the output of 'openssl rand -hex 32' as encryption-key in the secret",
+		"enable path-style access", "set s3-use-path-style",
+		"'access_key'", "'access-key'", "'secret_key'", "'secret-key'", "'encryption_key'", "'encryption-key'",
+		"'endpoint'", "'s3-endpoint'", "'bucket'", "'s3-bucket'", "'region'", "'s3-signing-region'",
+		"'prefix'", "'s3-prefix'", "'lock_days'", "'s3-lock-days'", "'ca_certificate'", "'ca.crt'")
+	s := status.Convert(err)
+	return status.Error(s.Code(), terms.Replace(s.Message()))
 }
 
 // updateRemote updates an existing remote from its class. It never changes the bucket, which holds the earlier
@@ -99,7 +101,7 @@ func (s *Server) updateRemote(ctx context.Context, have, want v1.S3Remote) error
 		return status.Errorf(codes.InvalidArgument,
 			"volume snapshot class: remote %s is encrypted, but the secret has no %s, so its backups could not be "+
 				"restored after the loss of the cluster; add the key again, or choose another remote-name and "+
-				"s3-prefix", have.RemoteName, secretEncryptionKey)
+				"s3-prefix", have.RemoteName, class.SecretEncryptionKey)
 	}
 	change := v1.S3Remote{EncryptionKey: want.EncryptionKey, ForgetOldKeys: want.EncryptionKey != ""}
 	change.LockDays, change.AllowUnencrypted = want.LockDays, want.AllowUnencrypted
@@ -123,7 +125,7 @@ func (s *Server) modifyRemote(ctx context.Context, have v1.S3Remote, part string
 		return nil
 	}
 	if _, err := s.cfg.Client.Remotes.ModifyS3(ctx, have.RemoteName, change); err != nil {
-		return rpcError(err, "cannot update the %s of remote %s", part, have.RemoteName)
+		return inClassTerms(rpcError(err, "cannot update the %s of remote %s", part, have.RemoteName))
 	}
 	s.credentialHashes.Store(key, sum)
 	return nil
@@ -155,12 +157,13 @@ func checkSameLocation(have, want v1.S3Remote) error {
 }
 
 // EnsureRemotes creates the remotes of all volume snapshot classes, so that a new cluster can find backups
-// before it has taken a snapshot. It requires Config.Kube.
+// before it has taken a snapshot. A class that fails gets an event. It requires Config.Kube.
 func (s *Server) EnsureRemotes(ctx context.Context) error {
 	all, err := s.cfg.Kube.SnapshotClasses(ctx)
 	for name, parameters := range all {
 		if classErr := s.ensureClassRemote(ctx, parameters); classErr != nil {
-			err = errors.Join(err, fmt.Errorf("volume snapshot class %s: %w", name, classErr))
+			err = errors.Join(err, fmt.Errorf("volume snapshot class %s: %w", name, classErr),
+				s.cfg.Kube.WarnOnSnapshotClass(ctx, name, "RemoteNotConfigured", status.Convert(classErr).Message()))
 		}
 	}
 	return err
@@ -192,7 +195,7 @@ func (s *Server) classOfRemote(
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		c, err := class.ParseSnapshotClass(all[name])
-		if err != nil || !strings.EqualFold(c.Remote.RemoteName, remote) || secrets[secretPassphrase] != "" {
+		if err != nil || !strings.EqualFold(c.Remote.RemoteName, remote) || secrets[class.SecretPassphrase] != "" {
 			continue
 		}
 		if secrets, err = s.cfg.Kube.SnapshotSecret(ctx, all[name]); err != nil {
@@ -211,8 +214,9 @@ func (s *Server) recreateRemote(ctx context.Context, remote string) error {
 	}
 	if c == nil {
 		return status.Errorf(codes.FailedPrecondition,
-			"remote %s does not exist; create a volume snapshot class with this remote-name, or set the "+
-				"deletionPolicy of the VolumeSnapshotContent to Retain to leave the backup in its bucket", remote)
+			"remote %s does not exist; create a volume snapshot class with this remote-name, or correct the "+
+				"snapshotHandle of an import; to delete the snapshot but leave its backup in the bucket, set the "+
+				"deletionPolicy of the VolumeSnapshotContent to Retain", remote)
 	}
 	return s.ensureRemote(ctx, *c, secrets)
 }

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -42,6 +44,26 @@ func (s *Server) withGroupSettings(ctx context.Context, c class.Class) (class.Cl
 		c.Access = access.Local()
 	}
 	return c, nil
+}
+
+// topologyForCopy limits a clone or a restored volume to the topology of its pod, if the scheduler has placed that pod.
+// The request also permits all other nodes, but the pod may be unable to follow the volume to the nodes of its source.
+func (s *Server) topologyForCopy(ctx context.Context, spec volumeSpec) (*csi.TopologyRequirement, error) {
+	preferred := spec.topology.GetPreferred()
+	isClaimKnown := s.cfg.Kube != nil && spec.class.ClaimName != ""
+	followsPod := len(preferred) > 0 && !spec.shared && !spec.class.HasManualPlacement()
+	if spec.source == nil || !isClaimKnown || !followsPod {
+		return spec.topology, nil
+	}
+	node, err := s.cfg.Kube.SelectedNode(ctx, spec.class.ClaimNamespace, spec.class.ClaimName)
+	if err != nil && !apierrors.IsNotFound(err) {
+		return nil, status.Errorf(codes.Unavailable, "cannot get the node of volume %s: %v", spec.id, err)
+	}
+	if node == "" {
+		return spec.topology, nil
+	}
+	// The provisioner lists the selected node first.
+	return &csi.TopologyRequirement{Preferred: preferred[:1], Requisite: preferred[:1]}, nil
 }
 
 func (spec volumeSpec) isReplicated() bool {
@@ -251,7 +273,7 @@ func (spec volumeSpec) sourceNodes(ns nodeList, source string, pools map[string]
 	preferred := ns.byPreference(spec, usable)
 	if len(preferred) == 0 {
 		return nil, status.Errorf(codes.ResourceExhausted,
-			"%s is on node %s, which is offline or outside the requested topology",
+			"%s is on node %s, which is offline, in maintenance mode or outside the requested topology",
 			source, strings.Join(usable, " and "))
 	}
 	if !spec.isReplicated() {

@@ -39,3 +39,22 @@ func TestOnlyReplicaOnDrainedNode(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestRestoreFollowsThePod checks the node of a restored volume that can be used only there.
+func TestRestoreFollowsThePod(t *testing.T) {
+	c := newFixture(t, fakeKubernetes(t, map[string]string{
+		"scheduled": "metadata: {annotations: {volume.kubernetes.io/selected-node: n1}}",
+	}))
+	c.create(newRequest("pvc-1", "n2", map[string]string{"layerList": "storage"}))
+	c.write("pvc-1", "n2", "orders")
+	snapshot := must(c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "s", SourceVolumeId: "pvc-1"}))
+	expect := func(claim, node string) {
+		c.expectRestore(newRequest(claim, "n1", map[string]string{"layerList": "storage",
+			"csi.storage.k8s.io/pvc/name": claim, "csi.storage.k8s.io/pvc/namespace": "shop"}),
+			snapshot.GetSnapshot().GetSnapshotId(), node, "orders")
+	}
+	expect("scheduled", "n1")
+	expect("immediate", "n2")
+	must(c.storage.Nodes.EnterMaintenance(t.Context(), "n2", v1.MaintenanceEnter{StopUnreplicated: true}))
+	expect("during-drain", "n1")
+}

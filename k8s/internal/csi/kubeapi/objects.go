@@ -12,16 +12,29 @@ import (
 )
 
 type metadata struct {
-	Name            string
+	Name, UID       string
 	Labels          map[string]string
+	Annotations     map[string]string
 	OwnerReferences []struct{ Kind, Name string }
 }
 
 // ConsistencyGroup returns the consistency group from the label of a claim, or "" if it has none.
 func (c *Client) ConsistencyGroup(ctx context.Context, namespace, claim string) (string, error) {
+	m, err := c.claimMetadata(ctx, namespace, claim)
+	return m.Labels[handle.Driver+"/consistency-group"], err
+}
+
+// SelectedNode returns the node that the scheduler has chosen for the first pod of a claim. It returns "" for a claim
+// that is bound immediately.
+func (c *Client) SelectedNode(ctx context.Context, namespace, claim string) (string, error) {
+	m, err := c.claimMetadata(ctx, namespace, claim)
+	return m.Annotations["volume.kubernetes.io/selected-node"], err
+}
+
+func (c *Client) claimMetadata(ctx context.Context, namespace, claim string) (metadata, error) {
 	var pvc struct{ Metadata metadata }
 	err := fetch(ctx, c.coreRequest().Namespace(namespace).Resource("persistentvolumeclaims").Name(claim), &pvc)
-	return pvc.Metadata.Labels[handle.Driver+"/consistency-group"], err
+	return pvc.Metadata, err
 }
 
 type podVolume struct {
@@ -107,8 +120,7 @@ func (c *Client) SnapshotClasses(ctx context.Context) (map[string]map[string]str
 			Parameters map[string]string
 		}
 	}
-	req := c.rest.Get().AbsPath("/apis/snapshot.storage.k8s.io/v1").Resource("volumesnapshotclasses")
-	if err := fetch(ctx, req, &all); err != nil && !apierrors.IsNotFound(err) {
+	if err := fetch(ctx, c.snapshotClassRequest(), &all); err != nil && !apierrors.IsNotFound(err) {
 		return nil, err
 	}
 	out := map[string]map[string]string{}
