@@ -169,6 +169,9 @@ func TestProvisionerOnlyStrengthensManagedRemotes(t *testing.T) {
 			sendAs(token, "PUT", "/v1/remotes/s3/far", body).wantStatus(403)
 		}
 		sendAs(token, "PUT", "/v1/remotes/s3/far", `{"encryption_key":"`+second+`\n`+first+`"}`).wantStatus(200)
+		// No backup needs these keys, so they can be corrected.
+		sendAs(token, "PUT", "/v1/remotes/s3/far",
+			`{"encryption_key":"`+strings.Repeat("3", 64)+`","forget_old_keys":true}`).wantStatus(200)
 	})
 }
 

@@ -91,8 +91,11 @@ func checkAdministrator(r *route.Request, old, next *model.Remote) error {
 	isRestricted := changesKeys || old.AllowUnencrypted != next.AllowUnencrypted
 	permitted := old.Options
 	if next.Managed {
-		// A stolen token must not replace the key with one that only the thief knows.
-		if changesKeys && len(old.Recipients) > 0 && !slices.Contains(keys.IDs(), old.Recipients[0]) {
+		// A stolen token must not replace the key with one that only the thief knows. A key that reads no backup may
+		// simply be wrong, and the driver could change it back just as well.
+		readsNothing := r.Catalog != nil && len(r.Catalog.Backups)+len(r.Catalog.Unfetched) == 0
+		needsProof := changesKeys && len(old.Recipients) > 0 && !readsNothing
+		if needsProof && !slices.Contains(keys.IDs(), old.Recipients[0]) {
 			return refusal.Because("the new keys do not include the current key %s", old.Recipients[0]).
 				Fix("Keep the former keys in the lines after the new key.")
 		}
