@@ -47,12 +47,14 @@ spec:
       request.userInfo.username != 'system:serviceaccount:' + variables.home + ':linstor-controller'
   validations:
   - expression: >-
-      !variables.needed || !(variables.volumes in ['true', 'trash']) ||
+      !variables.needed || !(variables.volumes in ['true', 'snapshots', 'trash']) ||
       variables.notes[?'holdfast.storage/uninstall'].orValue('') == 'true'
     reason: Forbidden
     messageExpression: >-
       (variables.volumes == 'trash' ?
       'deleted volumes are still in the trash and would stay on the disks; destroy them with: kubectl linstor trash purge --all' :
+      variables.volumes == 'snapshots' ?
+      'snapshots would stay on the disks; delete the VolumeSnapshots, and then those in: kubectl linstor snapshot list' :
       'persistent volumes of linstor.csi.linbit.com still exist and could no longer be mounted; delete them first') +
       ', or override this check with:
       kubectl annotate linstorcluster ' + params.metadata.name + ' holdfast.storage/uninstall=true'

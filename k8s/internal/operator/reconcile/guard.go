@@ -1,10 +1,10 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -22,10 +22,11 @@ const (
 	// guardName is the name of the policy and the binding in deploy/operator/uninstall.yaml.
 	guardName      = "linstor-uninstall"
 	guardFinalizer = "holdfast.storage/volumes-exist"
-	// onlyTrash is the value of hasVolumesAnnotation while the trash has the only volumes.
-	onlyTrash = "trash"
-	// trashInterval is how often the trash is checked then, because a purge causes no event.
-	trashInterval = 10 * time.Second
+	// These are the values of hasVolumesAnnotation while the disks have data, but no persistent volume is left.
+	onlySnapshots = "snapshots"
+	onlyTrash     = "trash"
+	// leftoverInterval is how often that data is checked, because its deletion causes no event.
+	leftoverInterval = 10 * time.Second
 )
 
 // UninstallGuard makes Kubernetes refuse to uninstall a cluster that has volumes. An admission policy rejects
@@ -56,9 +57,12 @@ func (r *UninstallGuard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Re
 	volumesExist := slices.ContainsFunc(all.Items, func(pv corev1.PersistentVolume) bool {
 		return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver
 	})
-	state, again := strconv.FormatBool(volumesExist), reapplyInterval
-	if !volumesExist && r.hasTrash(ctx, c) {
-		state, again = onlyTrash, trashInterval
+	state, again := "true", reapplyInterval
+	if !volumesExist {
+		state = r.leftovers(ctx, c)
+	}
+	if state == onlySnapshots || state == onlyTrash {
+		again = leftoverInterval
 	}
 	// Update the finalizers first. Once hasVolumesAnnotation is "false", the operator can be deleted, and
 	// nothing would remove the finalizers afterward.
@@ -71,22 +75,34 @@ func (r *UninstallGuard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Re
 	return ctrl.Result{RequeueAfter: again}, err
 }
 
-// hasTrash reports whether deleted volumes may remain on the disks, where nothing would purge them after the
-// uninstallation. An external controller stays, and so does its trash.
-func (r *UninstallGuard) hasTrash(ctx context.Context, c *v1.LinstorCluster) bool {
+// leftovers returns the value of hasVolumesAnnotation for a cluster without persistent volumes. Nothing would delete
+// snapshots or purge the trash after the uninstallation. An external controller stays, and so does its data.
+func (r *UninstallGuard) leftovers(ctx context.Context, c *v1.LinstorCluster) string {
 	if c.Spec.ExternalController != nil {
-		return false
+		return "false"
 	}
-	ctx, cancel := context.WithTimeout(ctx, trashInterval)
+	ctx, cancel := context.WithTimeout(ctx, leftoverInterval)
 	defer cancel()
-	if s, err := r.connect(ctx, plan.ClusterRef(c)); err == nil {
-		defer s.Close()
-		if entries, err := s.Trash.List(ctx); err == nil {
-			return len(entries) > 0
-		}
+	unknown := cmp.Or(c.Annotations[hasVolumesAnnotation], "false")
+	if unknown == "true" {
+		unknown = onlyTrash
 	}
-	before := c.Annotations[hasVolumesAnnotation]
-	return before == "true" || before == onlyTrash
+	s, err := r.connect(ctx, plan.ClusterRef(c))
+	if err != nil {
+		return unknown
+	}
+	defer s.Close()
+	snapshots, snapshotErr := s.Snapshots.View(ctx)
+	entries, err := s.Trash.List(ctx)
+	switch {
+	case err != nil, snapshotErr != nil:
+		return unknown
+	case len(snapshots) > 0:
+		return onlySnapshots
+	case len(entries) > 0:
+		return onlyTrash
+	}
+	return "false"
 }
 
 func (r *UninstallGuard) protectPolicy(ctx context.Context, protect bool) error {
