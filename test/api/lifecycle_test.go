@@ -68,7 +68,7 @@ func TestTruncate(t *testing.T) {
 		if n := c.World().Resources.Len(); n > 0 {
 			t.Fatalf("%d replicas are left", n)
 		}
-		c.ExpectAlerts("No node has a diskful replica")
+		c.ExpectAlerts()
 		if rows := cluster.Get[[]v1.Explanation](c, "/v1/explain/resources/data"); len(rows) == 0 {
 			t.Error("explain finds no problem in a resource without replicas")
 		}

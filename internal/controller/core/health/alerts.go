@@ -89,6 +89,11 @@ func (f *Collector) addNoReplica(d *model.Definition) {
 		f.addPendingDeletion(r)
 		return
 	}
+	for range f.World.UserSnapshots(d.Name) {
+		if d.Truncated {
+			return // the definition only holds the snapshots of a deleted volume
+		}
+	}
 	f.Add("empty", d.Name, func() v1.Alert {
 		command := replica.PlaceCommand(f.World, d)
 		for range f.World.UserSnapshots(d.Name) {
