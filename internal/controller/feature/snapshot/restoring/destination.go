@@ -107,7 +107,7 @@ func destinationOn(tx *model.Tx, in Request, name string, index int) (destinatio
 	if !exists {
 		return destination{}, apicall.NotFound(v1.FailNotFoundNode, "Node '"+name+"'", "Node", name)
 	}
-	parts, _, err := UsableParts(tx.World, s, nil)
+	parts, _, err := allUsableParts(tx.World, s, true)
 	if err != nil || len(parts) == 0 {
 		return destination{}, cmp.Or(err, sourceLostError(in.To.Name, name))
 	}

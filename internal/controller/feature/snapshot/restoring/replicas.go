@@ -297,7 +297,7 @@ func UsableParts(
 				Fix("Restore it there, then clone the result with --target-nodes %s.",
 					name).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", name)
 		}
-		if f := checkUsable(w, s, n); f != nil {
+		if f := checkUsable(w, s, n, false); f != nil {
 			return nil, nil, f
 		}
 		if !slices.ContainsFunc(out, func(o model.SnapshotNode) bool { return o.Node == n.Node }) {
@@ -307,10 +307,16 @@ func UsableParts(
 	if len(nodes) > 0 {
 		return out, nil, nil
 	}
-	var notes []v1.ApiCallRc
+	return allUsableParts(w, s, false)
+}
+
+// allUsableParts returns the usable parts of a snapshot, and a warning for each of the others.
+func allUsableParts(
+	w *model.World, s *model.SnapshotDefinition, isSource bool,
+) (out []model.SnapshotNode, notes []v1.ApiCallRc, _ error) {
 	var first *apierror.Error
 	for _, n := range s.Nodes {
-		f := checkUsable(w, s, n)
+		f := checkUsable(w, s, n, isSource)
 		if f == nil && snapshotting.IsAvoided(w, s, n) {
 			f = apierror.New(v1.FailSnapshotNotUpToDate, "Snapshot '%s' may contain damaged blocks there.", s.Name).
 				Because("it was taken of a replica that may have had wrong data").
@@ -341,7 +347,8 @@ func quotedNodes(s *model.SnapshotDefinition) []string {
 }
 
 // checkUsable returns the reason why no replica can be created from a node's part of a snapshot, or nil.
-func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) *apierror.Error {
+// isSource is set if the replica is on another node.
+func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode, isSource bool) *apierror.Error {
 	reject := func(code v1.Code, cause, fix string) *apierror.Error {
 		return apierror.New(code, "Snapshot '%s' of resource '%s' cannot be restored on node '%s'.",
 			s.Name, s.Definition, n.Node).
@@ -360,14 +367,20 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 		return reject(v1.FailInvalidLayerStack,
 			"it was taken by an earlier version, which did not record the layers of its volumes",
 			"Take a new snapshot.")
-	case replica.IsNodeVacating(w, n.Node):
+	case replica.IsNodeVacating(w, n.Node) && !(isSource && isEvacuating(w, n.Node)):
 		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted",
-			"Return the node to service with 'node restore'.")
+			"Restore it on another node, or return this node to service with 'node restore'.")
 	case !w.Online(n.Node):
 		return reject(v1.FailNotConnected, "the node is not online: "+describe.OfflineReason(w, n.Node),
 			"Bring its satellite back online.")
 	}
 	return nil
+}
+
+// isEvacuating reports whether a node is being emptied, but may still be read.
+func isEvacuating(w *model.World, node string) bool {
+	n, ok := w.Nodes.Get(node)
+	return ok && n.Evacuating && !n.Evicted && n.Deleting == nil
 }
 
 // StackFor returns the layer stack of a replica that shares the blocks of a snapshot. All layers except DRBD
