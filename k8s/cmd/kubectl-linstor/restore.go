@@ -12,6 +12,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/record"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
@@ -72,6 +73,9 @@ func (r *restorer) run() error {
 	if err != nil {
 		return err
 	}
+	if pv.Spec.CSI.Handle, err = r.resourceName(e, pv); err != nil {
+		return err
+	}
 	if !hasClaim { // a missing namespace or an exhausted quota must leave the volume in the trash
 		if err := r.create(claimObject(pv), "--dry-run=server"); err != nil {
 			return err
@@ -93,11 +97,11 @@ func (r *restorer) run() error {
 			"--for=jsonpath={.status.phase}=Bound", "--timeout=2m")
 	}
 	if err == nil {
-		err = r.setProps(e.ResourceName, v1.PropClaimName, ref.Name, record.PropVolume, "")
+		err = r.setProps(pv.Spec.CSI.Handle, v1.PropClaimName, ref.Name, record.PropVolume, "")
 	}
 	if err != nil {
 		return fmt.Errorf("volume %s has left the trash, but its claim is not complete; repeat the command: %w",
-			e.ResourceName, err)
+			pv.Spec.CSI.Handle, err)
 	}
 	fmt.Fprintf(r.out, "Claim %s/%s is restored, and bound to %s.\n", ref.Namespace, ref.Name, pv.Metadata.Name)
 	return nil
@@ -168,10 +172,26 @@ func (r *restorer) checkNames(pv *record.Volume) (hasVolume, hasClaim bool, _ er
 	return volume != "", claim != "", nil
 }
 
+// resourceName returns the name of the restored resource. With the parameter usePvcName, a newer claim may have taken
+// the former name. The name of the persistent volume is unique.
+func (r *restorer) resourceName(e v1.TrashEntry, pv *record.Volume) (string, error) {
+	definitions, err := list[v1.ResourceDefinition](r, "resource-definition", "list")
+	isTaken := slices.ContainsFunc(definitions, func(d v1.ResourceDefinition) bool {
+		return strings.EqualFold(d.Name, e.ResourceName) && d.UUID != e.ResourceUUID
+	})
+	if isTaken && e.ID != "" {
+		return handle.VolumeName(pv.Metadata.Name), err
+	}
+	return e.ResourceName, err
+}
+
 // restoreResource takes the resource out of the trash, and returns its diskful replicas.
 func (r *restorer) restoreResource(e v1.TrashEntry, pv *record.Volume) ([]v1.Resource, error) {
 	if e.ID != "" {
 		line := []string{"trash", "restore", e.ID}
+		if pv.Spec.CSI.Handle != e.ResourceName {
+			line = append(line, "--as", pv.Spec.CSI.Handle)
+		}
 		if r.group != "" {
 			line = append(line, "--resource-group", r.group)
 		}
@@ -188,7 +208,7 @@ func (r *restorer) restoreResource(e v1.TrashEntry, pv *record.Volume) ([]v1.Res
 			return nil, err
 		}
 	}
-	return r.replicas(e.ResourceName)
+	return r.replicas(pv.Spec.CSI.Handle)
 }
 
 func (r *restorer) replicas(resource string) ([]v1.Resource, error) {

@@ -174,3 +174,23 @@ func TestPurgeLeavesNothing(t *testing.T) {
 		t.Errorf("got %v, %v", groups, err)
 	}
 }
+
+func TestRestoreWhileTheResourceNameIsTaken(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	if err := f.sim.Node("n1").Machine.WriteContent(f.device(), simhost.KeyUserData, "rows"); err != nil {
+		t.Fatal(err)
+	}
+	// As with usePvcName, the persistent volume has another name than its resource.
+	must(f.storage.ResourceDefinitions.Modify(ctx, "pvc-1", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+		record.PropVolume: strings.Replace(strings.ReplaceAll(deletedVolume, "\n", ""), "pvc-1", "pvc-old", 1),
+		v1.PropClaimName:  "db", v1.PropClaimNamespace: "shop"}}))
+	must(f.linstor("resource-definition", "delete", "pvc-1"))
+	must(f.linstor("resource-definition", "create", "pvc-1"))
+	if err := restoreClaim(f.kubectl, []string{"shop/db", "--as", "copy"}, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	device := must(f.storage.Resources.Volume(ctx, f.pv.Spec.CSI.VolumeHandle, "n1", 0)).DevicePath
+	if got := f.sim.Node("n1").Machine.ReadContent(device, simhost.KeyUserData); got != "rows" {
+		t.Errorf("the volume has %q", got)
+	}
+}
