@@ -222,8 +222,11 @@ func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
 // do not count as members.
 func (s *Server) deleteMember(ctx context.Context, resource string, number int32) (last bool, err error) {
 	rd, err := s.getDefinitionWithVolumes(ctx, resource)
-	if err != nil || !hasVolume(rd, number) {
+	if err != nil {
 		return false, err
+	}
+	if !hasVolume(rd, number) {
+		return false, s.confirmAbsence(ctx, "volume "+handle.Join(resource, number))
 	}
 	if !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
 		return numberOf(vd) != number && (vd.Props[propMember] != "" || rd.Props[propOrigin] == "")

@@ -11,6 +11,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+	"github.com/holdfast-storage/holdfast/k8s/internal/recovery"
 )
 
 // DeleteVolume deletes a volume and its data. If the volume has snapshots, they are kept, and so is its
@@ -27,7 +28,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	defer release()
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
 	if client.IsNotFound(err) {
-		return &csi.DeleteVolumeResponse{}, nil
+		return &csi.DeleteVolumeResponse{}, s.confirmAbsence(ctx, "volume "+id)
 	}
 	if err != nil {
 		return nil, rpcError(err, "cannot get volume %s", id)
@@ -55,6 +56,15 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return nil, err
 	}
 	return &csi.DeleteVolumeResponse{}, nil
+}
+
+// confirmAbsence decides whether the deletion of an object that the controller does not know has succeeded. Kubernetes
+// would otherwise forget an object that the recovery of a lost database brings back.
+func (s *Server) confirmAbsence(ctx context.Context, object string) error {
+	if err := recovery.CheckComplete(ctx, s.cfg.Client); err != nil {
+		return status.Errorf(codes.Unavailable, "it is unknown whether %s still exists: %v", object, err)
+	}
+	return nil
 }
 
 // CleanUpDeleted removes the resource definitions of deleted volumes whose last snapshot or replica

@@ -16,9 +16,11 @@ import (
 
 // nodeInfo holds the attributes of a node that matter for placement.
 type nodeInfo struct {
-	name                  string
-	online, inMaintenance bool
-	segments              access.Segments
+	name   string
+	online bool
+	// inService is set if the node is online and accepts new replicas.
+	inService bool
+	segments  access.Segments
 }
 
 type nodeList []nodeInfo
@@ -39,7 +41,9 @@ func (s *Server) listNodes(ctx context.Context) (nodeList, error) {
 	}
 	var out nodeList
 	for _, n := range list {
-		out = append(out, nodeInfo{name: n.Name, online: n.ConnectionStatus == "ONLINE", inMaintenance: n.Maintenance,
+		online := n.ConnectionStatus == "ONLINE"
+		inService := online && !n.Maintenance && !slices.Contains(n.Flags, "EVACUATE")
+		out = append(out, nodeInfo{name: n.Name, online: online, inService: inService,
 			segments: topology.Of(n, s.cfg.Class.TopologyPrefix, pools[strings.ToLower(n.Name)])})
 	}
 	return out, nil
@@ -99,8 +103,7 @@ func (ns nodeList) byPreference(spec volumeSpec, names []string) []string {
 	var out []string
 	for _, g := range groups {
 		for _, n := range ns {
-			inService := n.online && !n.inMaintenance
-			eligible := inService && containsFold(g, n.name) && containsFold(names, n.name)
+			eligible := n.inService && containsFold(g, n.name) && containsFold(names, n.name)
 			if eligible && !slices.Contains(out, n.name) {
 				out = append(out, n.name)
 			}

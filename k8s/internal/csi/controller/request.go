@@ -130,9 +130,10 @@ const (
 	// propLegacy marks complete volumes of early driver versions, which did not set propCompleted.
 	propLegacy = "Aux/csi-volume-annotations"
 	// propDeleted is set on deleted volumes of which only snapshots remain.
-	propDeleted        = record.PropDeleted
-	propClaim          = v1.PropClaimName
-	propClaimNamespace = v1.PropClaimNamespace
-	propFS             = "FileSystem/Type"
-	propMkfs           = "FileSystem/MkfsParams"
+	propDeleted          = record.PropDeleted
+	propClaim            = v1.PropClaimName
+	propClaimNamespace   = v1.PropClaimNamespace
+	propDeleteProtection = "Holdfast/DeleteProtection"
+	propFS               = "FileSystem/Type"
+	propMkfs             = "FileSystem/MkfsParams"
 )

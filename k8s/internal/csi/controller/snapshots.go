@@ -124,6 +124,9 @@ func (s *Server) DeleteSnapshot(
 	if err != nil {
 		return &csi.DeleteSnapshotResponse{}, nil //nolint:nilerr // CSI wants success for an unknown ID
 	}
+	if err := s.checkSnapshotDeletable(ctx, r.GetSnapshotId()); err != nil {
+		return nil, err
+	}
 	// Only backups in buckets are deleted. A snapshot that was shipped to another cluster belongs to that
 	// cluster.
 	isBase, err := s.deleteBackup(ctx, h)
@@ -137,6 +140,21 @@ func (s *Server) DeleteSnapshot(
 		return nil, err
 	}
 	return &csi.DeleteSnapshotResponse{}, nil
+}
+
+// checkSnapshotDeletable fails before the backup of a snapshot is released if its local part would remain.
+func (s *Server) checkSnapshotDeletable(ctx context.Context, id string) error {
+	snap, err := s.findSnapshot(ctx, id)
+	switch {
+	case status.Code(err) == codes.NotFound:
+		return s.confirmAbsence(ctx, "snapshot "+id)
+	case err != nil, snap.SnapshotDefinitionProps[propDeleteProtection] == "":
+		return err
+	}
+	if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name, client.DryRun()); err != nil {
+		return rpcError(err, "cannot delete snapshot %s", snap.Name)
+	}
+	return nil
 }
 
 func (s *Server) deleteLocalSnapshot(ctx context.Context, id string) error {

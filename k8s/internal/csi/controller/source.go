@@ -273,7 +273,7 @@ func (spec volumeSpec) sourceNodes(ns nodeList, source string, pools map[string]
 	preferred := ns.byPreference(spec, usable)
 	if len(preferred) == 0 {
 		return nil, status.Errorf(codes.ResourceExhausted,
-			"%s is on node %s, which is offline, in maintenance mode or outside the requested topology",
+			"%s is on node %s, which is offline, out of service or outside the requested topology",
 			source, strings.Join(usable, " and "))
 	}
 	if !spec.isReplicated() {

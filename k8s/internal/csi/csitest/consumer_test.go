@@ -47,7 +47,7 @@ func TestRestoreFollowsThePod(t *testing.T) {
 	}))
 	c.create(newRequest("pvc-1", "n2", map[string]string{"layerList": "storage"}))
 	c.write("pvc-1", "n2", "orders")
-	snapshot := must(c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "s", SourceVolumeId: "pvc-1"}))
+	snapshot := must(c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "monday", SourceVolumeId: "pvc-1"}))
 	expect := func(claim, node string) {
 		c.expectRestore(newRequest(claim, "n1", map[string]string{"layerList": "storage",
 			"csi.storage.k8s.io/pvc/name": claim, "csi.storage.k8s.io/pvc/namespace": "shop"}),
@@ -57,4 +57,10 @@ func TestRestoreFollowsThePod(t *testing.T) {
 	expect("immediate", "n2")
 	must(c.storage.Nodes.EnterMaintenance(t.Context(), "n2", v1.MaintenanceEnter{StopUnreplicated: true}))
 	expect("during-drain", "n1")
+	must(c.storage.Nodes.ExitMaintenance(t.Context(), "n2", v1.MaintenanceExit{Force: true}))
+	for _, name := range []string{"pvc-1", "immediate"} {
+		must(c.DeleteVolume(t.Context(), &csi.DeleteVolumeRequest{VolumeId: name}))
+	}
+	must(c.storage.Nodes.Evacuate(t.Context(), "n2", v1.NodeEvacuate{}))
+	expect("during-evacuation", "n1")
 }

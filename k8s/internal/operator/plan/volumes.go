@@ -37,6 +37,7 @@ func CheckVolumesKnown(volumes []corev1.PersistentVolume, definitions []api.Reso
 	slices.Sort(unknown)
 	return fmt.Errorf("the controller's database has no definition for %d persistent volumes (%s), "+
 		"so they cannot be attached again; "+
-		"import a newer database backup, or copy the data out of the pods that still have them mounted",
+		"run 'kubectl linstor recover', import a newer database backup, "+
+		"or copy the data out of the pods that still have them mounted",
 		len(unknown), strings.Join(unknown[:min(len(unknown), maxNamedVolumes)], ", "))
 }

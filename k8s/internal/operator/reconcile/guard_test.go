@@ -34,9 +34,9 @@ func TestTrashPreventsUninstalling(t *testing.T) {
 		api.ControllerPropsModify{OverrideProps: map[string]string{"Holdfast/TrashRetentionHours": "24"}})
 	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", map[string]any{"resource_definition_name": "db",
 		"volume_sizes": []int{8192}, "select_filter": map[string]any{"place_count": 1}})
-	b.sim.Must("POST", "/v1/resource-definitions/db/snapshots", api.Snapshot{Name: "s"})
+	b.sim.Must("POST", "/v1/resource-definitions/db/snapshots", api.Snapshot{Name: "monday"})
 	expect(onlySnapshots)
-	b.sim.Must("DELETE", "/v1/resource-definitions/db/snapshots/s", nil)
+	b.sim.Must("DELETE", "/v1/resource-definitions/db/snapshots/monday", nil)
 	b.sim.Must("DELETE", "/v1/resource-definitions/db", nil)
 	expect(onlyTrash)
 	b.sim.Must("DELETE", "/v1/trash/db", nil)

@@ -1,7 +1,9 @@
 package reconcile
 
 import (
+	"crypto/tls"
 	"fmt"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
+	storage "github.com/holdfast-storage/holdfast/client"
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/nodename"
@@ -121,4 +124,30 @@ func (l liveFixture) testLongNodeName() {
 	l.addNode(name)
 	l.waitFor(piraeusAPI+"linstorsatellites/"+name, `"status":"True","type":"Configured"`)
 	l.waitFor("/api/v1/namespaces/"+ns+"/pods/linstor-drain-guard."+nodename.Short(name), `"nodeName":"`+name)
+}
+
+func TestEvacuationWaitsForRecovery(t *testing.T) {
+	b := newFixture(t, "n1")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeAffinity: `+
+		`{nodeSelectorTerms: [{matchExpressions: [{key: leave, operator: DoesNotExist}]}]}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: `+
+		`Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.reconcileAll()
+	b.spawn("only", "n1")
+	b.reconcileAll()
+	b.changeNode("n1", func(n *corev1.Node) { n.Labels["leave"] = "" })
+	b.reconcileAll()
+	b.sim.LoseDatabase()
+	server := httptest.NewServer(b.sim.Controller().API())
+	defer server.Close()
+	b.NewStorageClient = func(string, string, *tls.Config) (*storage.Client, error) {
+		return storage.New(storage.Config{Controllers: []string{server.URL}})
+	}
+	for range 3 {
+		b.reconcileAll()
+		b.get("n1", &v1.LinstorSatellite{})
+	}
+	if _, isRegistered := b.sim.World().Nodes.Get("n1"); !isRegistered {
+		t.Error("the recovery cannot reach the node")
+	}
 }

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -19,6 +20,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
+	"github.com/holdfast-storage/holdfast/k8s/internal/recovery"
 )
 
 // deselectedAnnotation marks a satellite that is being deleted because its node is no longer eligible. Unlike
@@ -69,6 +71,11 @@ func (r *Satellite) applyDeletionPolicy(ctx context.Context, s *v1.LinstorSatell
 	}
 	defer c.Close()
 	n, err := c.Nodes.Get(ctx, s.Name)
+	if storage.IsNotFound(err) || (err == nil && !recovery.HasConnected(n)) {
+		if err := r.awaitRecovery(ctx, c, s); err != nil {
+			return err
+		}
+	}
 	switch {
 	case storage.IsNotFound(err):
 		return setEvacuationConditions(s, nil)
@@ -84,6 +91,20 @@ func (r *Satellite) applyDeletionPolicy(ctx context.Context, s *v1.LinstorSatell
 		}
 	}
 	return setEvacuationConditions(s, r.finishEvacuation(ctx, c, s))
+}
+
+// awaitRecovery keeps the satellite of a node with data running while a new database does not know that data. The node
+// would otherwise look empty, and be removed.
+func (r *Satellite) awaitRecovery(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite) error {
+	err := r.Get(ctx, client.ObjectKeyFromObject(s), &corev1.Node{})
+	if err != nil || s.Status.NumberOfVolumes+s.Status.NumberOfSnapshots == 0 {
+		return client.IgnoreNotFound(err)
+	}
+	pending := recovery.CheckComplete(ctx, c)
+	if pending == nil {
+		return nil
+	}
+	return cmp.Or[error](r.sync(ctx, s), waitingError{"the node is not removed yet: " + pending.Error()})
 }
 
 func (r *Satellite) isEligibleAgain(
