@@ -2,11 +2,11 @@
 # A new disk extends a pool that is in use. Then the pool is emptied on the node of a pod that needs a local disk.
 pool_mib() { vm n2 'lvs --noheadings --nosuffix --units m -o lv_size drbdpool/thinpool | cut -d. -f1'; }
 size=$(pool_mib)
-vm n2 'truncate -s 512M /k8s/added; losetup /dev/loop7 /k8s/added'
+vm n2 'modprobe -a sd_mod; modprobe scsi_debug dev_size_mb=1100; udevadm settle; test -b /dev/sda'
 k apply -f - >/dev/null <<<'{apiVersion: piraeus.io/v1, kind: LinstorSatelliteConfiguration, metadata: {name: with-new-disk}, spec: {
   nodeSelector: {kubernetes.io/hostname: n2},
-  storagePools: [{name: lvm-thin, lvmThinPool: {volumeGroup: drbdpool, thinPool: thinpool}, source: {hostDevices: [/dev/vdb, /dev/loop7]}}]}}'
-has_grown() { [ "$(pool_mib)" -gt $((size + 450)) ]; }
+  storagePools: [{name: lvm-thin, lvmThinPool: {volumeGroup: drbdpool, thinPool: thinpool}, source: {hostDevices: [/dev/vdb, /dev/sda]}}]}}'
+has_grown() { [ "$(pool_mib)" -gt $((size + 1000)) ]; }
 until_ok has_grown
 await linstorsatellite/n2 --for=condition=HostDevicesUsed
 progresses jenkins
