@@ -15,8 +15,8 @@ step "a new entry of hostDevices extended a thin pool that is in use"
 writer pinned local-only
 progresses pinned
 node=$(node_of pinned-0) volume=$(volume_of data-pinned-0)
-for target in n2 n3 n4; do vm $target "test -e /dev/drbdpool/${volume}_00000" 2>/dev/null || break; done
-linstor resource move "$volume" --node "$node" --no-wait >/dev/null
+for target in n2 n3 n4; do vm $target "test -e /dev/drbdpool/${volume}_00000" &>/dev/null || break; done
+linstor resource move "$volume" --node "$node" >/dev/null
 until_ok shows 'needs a local disk' linstor operation list
 vm "$node" "test -e /dev/drbdpool/${volume}_00000"
 shows "$node" k get pv "$volume" -o jsonpath='{.spec.nodeAffinity}'
