@@ -17,7 +17,7 @@ progresses pinned
 node=$(node_of pinned-0) volume=$(volume_of data-pinned-0)
 for target in n2 n3 n4; do vm $target "test -e /dev/drbdpool/${volume}_00000" &>/dev/null || break; done
 linstor resource move "$volume" --node "$node" >/dev/null
-until_ok shows 'needs a local disk' linstor operation list
+until_ok shows 'needs a local disk' linstor --machine-readable operation list
 vm "$node" "test -e /dev/drbdpool/${volume}_00000"
 shows "$node" k get pv "$volume" -o jsonpath='{.spec.nodeAffinity}'
 k scale statefulset pinned --replicas 0 >/dev/null
