@@ -354,6 +354,7 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 			s.Name, s.Definition, n.Node).
 			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n.Node)
 	}
+	isOnlyRead := isSource && isEvacuating(w, n.Node)
 	switch {
 	case n.Deleting != nil:
 		return reject(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another snapshot.")
@@ -367,7 +368,7 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 		return reject(v1.FailInvalidLayerStack,
 			"it was taken by an earlier version, which did not record the layers of its volumes",
 			"Take a new snapshot.")
-	case replica.IsNodeVacating(w, n.Node) && !(isSource && isEvacuating(w, n.Node)):
+	case replica.IsNodeVacating(w, n.Node) && !isOnlyRead:
 		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted",
 			"Restore it on another node, or return this node to service with 'node restore'.")
 	case !w.Online(n.Node):
