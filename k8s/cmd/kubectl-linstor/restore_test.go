@@ -181,9 +181,10 @@ func TestRestoreWhileTheResourceNameIsTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	// As with usePvcName, the persistent volume has another name than its resource.
-	must(f.storage.ResourceDefinitions.Modify(ctx, "pvc-1", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+	props := map[string]string{
 		record.PropVolume: strings.Replace(strings.ReplaceAll(deletedVolume, "\n", ""), "pvc-1", "pvc-old", 1),
-		v1.PropClaimName:  "db", v1.PropClaimNamespace: "shop"}}))
+		v1.PropClaimName:  "db", v1.PropClaimNamespace: "shop"}
+	must(f.storage.ResourceDefinitions.Modify(ctx, "pvc-1", v1.ResourceDefinitionModify{OverrideProps: props}))
 	must(f.linstor("resource-definition", "delete", "pvc-1"))
 	must(f.linstor("resource-definition", "create", "pvc-1"))
 	if err := restoreClaim(f.kubectl, []string{"shop/db", "--as", "copy"}, io.Discard); err != nil {

@@ -75,7 +75,8 @@ func TestDeletionWaitsForRecovery(t *testing.T) {
 		Client: must(client.New(client.Config{Controllers: []string{api.URL}})), Log: slog.New(slog.DiscardHandler)})
 	attempt := func() string {
 		_, volumeErr := driver.DeleteVolume(ctx, &csi.DeleteVolumeRequest{VolumeId: "pvc-1"})
-		_, err := driver.DeleteSnapshot(ctx, &csi.DeleteSnapshotRequest{SnapshotId: snapshot.GetSnapshot().GetSnapshotId()})
+		_, err := driver.DeleteSnapshot(ctx,
+			&csi.DeleteSnapshotRequest{SnapshotId: snapshot.GetSnapshot().GetSnapshotId()})
 		if volumeErr == nil || err == nil {
 			t.Fatalf("a deletion reports success: %v, %v", volumeErr, err)
 		}
