@@ -88,6 +88,6 @@ func satelliteTools() []string {
 		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee",
 		"blkdiscard", "env", "fstrim", "smartctl", "test", "timeout", "thin_check",
 		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgextend", "vgs",
-		"wipefs", "xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
+		"vgmknodes", "wipefs", "xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
 	}
 }

@@ -33,6 +33,9 @@ type Device struct {
 	// Aliases lists additional paths, such as /dev/disk/by-id links.
 	Aliases []string
 
+	// isUnlinked is set if the device has lost its paths in /dev. Only Glob notices that.
+	isUnlinked bool
+
 	holders map[string]bool
 	loop    *loop
 	// thin is set for a thin logical volume.
@@ -130,6 +133,24 @@ func (m *Machine) findDevice(p string) *Device {
 		return d
 	}
 	return m.devices[m.aliases[p]]
+}
+
+// devicePaths returns the paths of the devices that match a pattern.
+func (m *Machine) devicePaths(pattern string) (out []string) {
+	for _, d := range m.devices {
+		for _, p := range append([]string{d.Path}, d.Aliases...) {
+			if hit, _ := path.Match(pattern, p); hit && !d.isUnlinked {
+				out = append(out, p)
+			}
+		}
+	}
+	return out
+}
+
+// RemoveLinks removes the paths of a device, as udev does when LVM in a container resumes a volume that the host has
+// activated.
+func (m *Machine) RemoveLinks(device string) error {
+	return m.withDevice(device, func(d *Device) error { d.isUnlinked = true; return nil })
 }
 
 // isOpen reports whether the device has any holder.

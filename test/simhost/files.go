@@ -85,6 +85,9 @@ func (m *Machine) glob(pattern string) ([]string, error) {
 		slices.Sort(out)
 		return out, nil
 	}
+	if strings.HasPrefix(pattern, "/dev/") {
+		out = m.devicePaths(pattern)
+	}
 	dirPattern, base := path.Dir(pattern), path.Base(pattern)
 	dirs := []string{dirPattern}
 	if strings.ContainsAny(dirPattern, `*?[\`) {

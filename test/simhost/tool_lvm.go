@@ -75,7 +75,7 @@ func NewLVM(m *Machine) *LVM {
 	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{
 		"lvs": l.lvsTool, "vgs": l.vgsTool, "pvs": l.pvsTool, "lvcreate": l.lvcreate, "lvremove": l.lvremove,
 		"lvchange": l.lvchange, "lvextend": l.lvextend, "vgcreate": l.vgcreate, "lvm": l.version,
-		"lvrename": l.lvrename, "vgextend": l.vgextend,
+		"lvrename": l.lvrename, "vgextend": l.vgextend, "vgmknodes": l.vgmknodes,
 	} {
 		m.Register(name, func(_ *Machine, c hostio.Cmd) hostio.Result { return t(c) })
 	}

@@ -442,3 +442,12 @@ func (l *LVM) vgextend(c hostio.Cmd) hostio.Result {
 	l.m.noteChange()
 	return ok("  Volume group %q successfully extended\n", g.name)
 }
+
+func (l *LVM) vgmknodes(c hostio.Cmd) hostio.Result {
+	if d := l.m.findDevice("/dev/" + c.Argv[len(c.Argv)-1]); d != nil {
+		d.isUnlinked = false
+		l.m.noteChange()
+		return ok("")
+	}
+	return notModeled(c, "anything but one active volume")
+}

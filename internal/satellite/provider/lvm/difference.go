@@ -71,7 +71,7 @@ const reservationRecords = "/var/lib/linstor.d"
 // it later. Without the record, it may be in use by an administrator's tool.
 func reserveMetadataSnapshot(ctx context.Context, h hostio.Host, b backing) (release func() error, err error) {
 	name := mapperName(b.vg) + "-" + mapperName(b.thinPool)
-	target, record := "/dev/mapper/"+name+"-tpool", reservationRecords+"/."+name+".metadata-snapshot"
+	target, record := name+"-tpool", reservationRecords+"/."+name+".metadata-snapshot"
 	send := func(message string) error {
 		_, err := hostio.RunChecked(context.WithoutCancel(ctx), h,
 			hostio.Command("dmsetup", "message", target, "0", message))
@@ -100,7 +100,7 @@ func reserveMetadataSnapshot(ctx context.Context, h hostio.Host, b backing) (rel
 func hasExternalOrigin(ctx context.Context, h hostio.Host, b backing, v *provider.ObservedDevice) (bool, error) {
 	const fieldsWithoutOrigin = 5 // start, length, "thin", pool, thin ID
 	r, err := hostio.RunChecked(ctx, h,
-		hostio.Command("dmsetup", "table", "/dev/mapper/"+mapperName(b.vg)+"-"+mapperName(v.Name)))
+		hostio.Command("dmsetup", "table", mapperName(b.vg)+"-"+mapperName(v.Name)))
 	return len(strings.Fields(string(r.Stdout))) != fieldsWithoutOrigin, err
 }
 
@@ -109,7 +109,10 @@ func hasExternalOrigin(ctx context.Context, h hostio.Host, b backing, v *provide
 func differenceCommand(
 	ctx context.Context, h hostio.Host, b backing, snap, base *provider.ObservedDevice,
 ) (hostio.Cmd, error) {
-	metadata := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thinPool) + "_tmeta"
+	metadata, err := ensureMetadataNode(ctx, h, b)
+	if err != nil {
+		return hostio.Cmd{}, err
+	}
 	id, err := thinID(ctx, h, b, snap)
 	if err != nil || base == nil {
 		return hostio.Command("thin_dump", "--metadata-snap", "--dev-id", id, metadata), err

@@ -42,6 +42,9 @@ func (*Provider) Plan(
 		}
 		steps = append(steps, activateStep(b, want))
 	}
+	if have.Notes[noteNoNode] != "" && have.Notes[noteSuspended] == "" {
+		steps = append(steps, restoreNodeStep(b, want.Name))
+	}
 	if have.SizeKiB >= want.SizeKiB {
 		return steps, nil
 	}

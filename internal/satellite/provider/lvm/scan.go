@@ -28,6 +28,8 @@ type scanResult struct {
 	vgsErrors string
 	// selectedPVs maps each LvcreatePvSelection to the PVs that it selects, in order.
 	selectedPVs map[string][]pvRow
+	// nodes holds the paths in /dev that exist for the volumes.
+	nodes map[string]bool
 }
 
 type volumeGroup struct {
@@ -68,6 +70,9 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 		return provider.Observation{}, err
 	}
 	if err := readBlockSizes(ctx, h, &f); err != nil {
+		return provider.Observation{}, err
+	}
+	if err := readDeviceNodes(ctx, h, &f); err != nil {
 		return provider.Observation{}, err
 	}
 	for _, p := range valid {
@@ -175,6 +180,9 @@ func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provid
 		if o.Notes[noteThickSnapshot] != "" {
 			// LVM reports the size of the copy-on-write area, but the device is as large as its origin.
 			o.SizeKiB = f.lvs[b.vg][l.Origin].Size.kib()
+		}
+		if o.Path != "" && !f.hasNode(l) {
+			o.Notes[noteNoNode] = "true"
 		}
 		o.Fault = cmp.Or(faultOf(l), faultOf(f.lvs[b.vg][l.Pool]))
 		out[name] = o

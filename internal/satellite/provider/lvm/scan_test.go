@@ -52,9 +52,19 @@ func recordedHost(t testing.TB) *plantest.Host {
 	}}
 }
 
+// withDeviceNodes adds the paths of the recorded volumes to a host.
+type withDeviceNodes struct{ *plantest.Host }
+
+func (withDeviceNodes) Glob(_ context.Context, pattern string) (paths []string, _ error) {
+	for _, name := range []string{"luks0", "r0_00000", "snap1", "fat_00000", "two_00000", "base_00000"} {
+		paths = append(paths, strings.Replace(pattern, "*", name, 1))
+	}
+	return paths, nil
+}
+
 func scan(t testing.TB, h *plantest.Host, pools ...provider.Pool) provider.Observation {
 	t.Helper()
-	obs, err := lvm.New().Scan(context.Background(), h, pools)
+	obs, err := lvm.New().Scan(context.Background(), withDeviceNodes{h}, pools)
 	if err != nil {
 		t.Fatal(err)
 	}
