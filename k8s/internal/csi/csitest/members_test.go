@@ -50,7 +50,8 @@ func TestFailedMember(t *testing.T) {
 			})
 			proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if tt.failing != "" && strings.HasPrefix(r.Method+" "+r.URL.Path, tt.failing) {
-					http.Error(w, `[{"ret_code": -4611686018427387904, "message": "injected"}]`, 500)
+					http.Error(w, `[{"ret_code": -4611686018427387904, "message": "injected"}]`,
+						http.StatusInternalServerError)
 					return
 				}
 				c.sim.Controller().API().ServeHTTP(w, r)
