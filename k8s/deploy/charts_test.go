@@ -237,7 +237,9 @@ operator:
 		"operator": {`"replicas":2`, `"key":"operator"`, byDefault, `{"name":"pull"}`, "r.example/holdfast-operator"},
 		"linstor-csi-node": {"--kubelet-registration-path=/srv/kubelet/plugins/linstor.csi.linbit.com/csi.sock",
 			`"mountPath":"/srv/kubelet","mountPropagation":"Bidirectional"`, `"path":"/srv/kubelet/plugins_registry"`,
-			`"key":"node"`, `"key":"storage"`, `"key":"disks"`, byDefault},
+			`"key":"node"`, `{"operator":"Exists"}`, `"holdfast.storage/satellite":"true"`},
+		// Its placement is the cluster's, which also selects the satellites' nodes.
+		"linstor-csi-nfs-server": {`"key":"storage"`, `"key":"disks"`},
 		"linstor-csi-controller": {"mirror/resizer", "--workers=", `"key":"infra"`, "podAntiAffinity"},
 		"linstor-controller":     {`"limits":{"memory":"1Gi"}`, `"key":"master"`, byDefault, `"side"`, `"op-cs"`},
 		"linstor-satellite.n1":   {"EXTRA", "HOLDFAST_NETCOM_CLUSTER", "piraeusdatastore/drbd9"},
