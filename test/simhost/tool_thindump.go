@@ -11,7 +11,8 @@ import (
 // first chunk of a device, so all volumes have the same mapping and thin ID. Call it after NewLUKS.
 func (l *LVM) AddThinDump() {
 	l.answer("lvs", ` thin_id .*_\d{5}$`, "  1\n")
-	l.answer("dmsetup", ` table /dev/mapper/\S+_\d{5}$`, "0 8 thin 253:0 1\n")
+	l.answer("dmsetup", ` table \S+_\d{5}$`, "0 8 thin 253:0 1\n")
+	l.answer("dmsetup", ` mknodes \S+_tmeta$`, "")
 	l.answer("dmsetup", ` (reserve|release)_metadata_snap$`, "")
 	l.answer("thin_dump", ` --metadata-snap `, `<superblock data_block_size="128"><device dev_id="1">
 <single_mapping origin_block="0" data_block="0"/>
