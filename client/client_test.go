@@ -195,10 +195,13 @@ func TestSilentController(t *testing.T) {
 
 // A change that may have reached a controller must not be repeated on another controller.
 func TestChangeIsNotRepeated(t *testing.T) {
+	reached, markReached := context.WithCancel(t.Context())
+	defer markReached()
 	reset := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/controller/version" {
 			return
 		}
+		markReached()
 		conn, _, err := http.NewResponseController(w).Hijack()
 		if err == nil {
 			conn.Close()
@@ -206,8 +209,12 @@ func TestChangeIsNotRepeated(t *testing.T) {
 	}))
 	defer reset.Close()
 	hits := 0
-	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		hits++
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/controller/version" {
+			<-reached.Done() // on a busy host, this probe would otherwise win
+		} else {
+			hits++
+		}
 		fmt.Fprint(w, `[]`)
 	}))
 	defer other.Close()
