@@ -1,4 +1,4 @@
-// Package recovery tells whether the storage controller's database may be missing objects that the nodes have.
+// Package recovery reports whether the storage controller's database may be missing objects that the nodes have.
 package recovery
 
 import (
