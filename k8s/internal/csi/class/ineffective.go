@@ -51,7 +51,7 @@ func (c *Class) checkForeign(known map[string]setter, key string) error {
 	isMistyped := known[name] != nil || slices.ContainsFunc([]string{"linstor", "linbit", "drbd"},
 		func(word string) bool { return strings.Contains(prefix, word) })
 	switch {
-	case name == "encryption":
+	case name == "encryption" || (isMistyped && strings.Contains(name, "crypt")):
 		return fmt.Errorf("unknown prefix, so the volumes would not be encrypted; use %sencryption", driverPrefix)
 	case isMistyped:
 		c.ineffective = append(c.ineffective, noEffect(key, "its prefix is unknown; use "+

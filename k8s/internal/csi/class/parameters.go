@@ -87,13 +87,20 @@ func splitList(v string) []string {
 
 func boolParam(set func(*Class, bool)) setter {
 	return func(c *Class, v string) error {
-		b, err := strconv.ParseBool(v)
-		if err != nil {
-			return fmt.Errorf("%q must be true or false", v)
+		b, err := parseBool(v)
+		if err == nil {
+			set(c, b)
 		}
-		set(c, b)
-		return nil
+		return err
 	}
+}
+
+func parseBool(v string) (bool, error) {
+	b, err := strconv.ParseBool(v)
+	if err != nil {
+		return false, fmt.Errorf("%q must be true or false", v)
+	}
+	return b, nil
 }
 
 func setPlaceCount(c *Class, v string) error {

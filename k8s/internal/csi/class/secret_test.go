@@ -35,6 +35,8 @@ func TestSecretFromFiles(t *testing.T) {
 func TestMistypedPrefix(t *testing.T) {
 	for key, want := range map[string]string{
 		"linstor.csi.linbit.co/encryption":     "would not be encrypted",
+		"linstor.csi.linbit.co/encrypt":        "would not be encrypted",
+		"backup.example.com/encrypt":           "[] <nil>",
 		"csi.example.com/autoPlace":            "prefix is unknown",
 		"drbdoptions/Net/protocol":             "prefix is unknown",
 		"property.linstor.linbit.com/Aux/tier": "prefix is unknown",

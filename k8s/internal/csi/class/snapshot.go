@@ -2,6 +2,7 @@ package class
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,28 +91,46 @@ func (s *SnapshotClass) set(name, v string) (err error) {
 	case "s3-ca-certificate":
 		s.Remote.CACertificate = &v
 	case "s3-use-path-style":
-		s.Remote.UsePathStyle, err = strconv.ParseBool(v)
+		s.Remote.UsePathStyle, err = parseBool(v)
 	case "s3-prefix":
 		s.Remote.Prefix = new(strings.Trim(v, "/"))
 	case "s3-lock-days":
-		var days uint64
-		days, err = strconv.ParseUint(v, 10, 16)
-		s.Remote.LockDays = new(int32(days)) //nolint:gosec // it has 16 bits
+		var days uint16
+		days, err = parseCount(v)
+		s.Remote.LockDays = new(int32(days))
 	case "allow-unencrypted":
 		s.Remote.AllowUnencrypted = new(bool)
-		*s.Remote.AllowUnencrypted, err = strconv.ParseBool(v)
+		*s.Remote.AllowUnencrypted, err = parseBool(v)
 	case "allow-incremental":
-		s.Incremental, err = strconv.ParseBool(v)
+		s.Incremental, err = parseBool(v)
 	case "delete-local":
-		s.DeleteLocal, err = strconv.ParseBool(v)
+		s.DeleteLocal, err = parseBool(v)
 	case "max-increments":
-		s.MaxIncrements, err = strconv.Atoi(v)
+		var count uint16
+		count, err = parseCount(v)
+		s.MaxIncrements = int(count)
 	case "full-snapshot-after":
-		s.FullAfter, err = time.ParseDuration(v)
+		s.FullAfter, err = parseAge(v)
 	default:
 		err = fmt.Errorf("unknown; valid parameters are %s", snapshotParameters)
 	}
 	return err
+}
+
+func parseCount(v string) (uint16, error) {
+	n, err := strconv.ParseUint(v, 10, 16)
+	if err != nil {
+		return 0, fmt.Errorf("%q must be a whole number from 0 to %d, without a unit", v, math.MaxUint16)
+	}
+	return uint16(n), nil
+}
+
+func parseAge(v string) (time.Duration, error) {
+	d, err := time.ParseDuration(v)
+	if err != nil || d < 0 {
+		return 0, fmt.Errorf("%q must be a time in hours or minutes, such as 168h for a week", v)
+	}
+	return d, nil
 }
 
 func parseSnapshotKind(v string) (string, error) {
