@@ -126,7 +126,8 @@ func (l liveFixture) testLongNodeName() {
 	l.waitFor("/api/v1/namespaces/"+ns+"/pods/linstor-drain-guard."+nodename.Short(name), `"nodeName":"`+name)
 }
 
-func TestEvacuationWaitsForRecovery(t *testing.T) {
+// newStuckEvacuation returns a cluster whose only node is being removed, and has a volume that cannot move.
+func newStuckEvacuation(t *testing.T) *fixture {
 	b := newFixture(t, "n1")
 	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeAffinity: `+
 		`{nodeSelectorTerms: [{matchExpressions: [{key: leave, operator: DoesNotExist}]}]}}}`))
@@ -137,6 +138,27 @@ func TestEvacuationWaitsForRecovery(t *testing.T) {
 	b.reconcileAll()
 	b.changeNode("n1", func(n *corev1.Node) { n.Labels["leave"] = "" })
 	b.reconcileAll()
+	return b
+}
+
+func TestConditionsFollowDepartingNode(t *testing.T) {
+	b, s := newStuckEvacuation(t), &v1.LinstorSatellite{}
+	b.get("n1", s)
+	for _, condition := range []string{v1.Available, v1.Configured} {
+		setCondition(&s.Status.Conditions, s.Generation, condition, waitingError{"outdated"}, "")
+	}
+	if err := b.Status().Update(t.Context(), s); err != nil {
+		t.Fatal(err)
+	}
+	b.reconcileAll()
+	b.get("n1", s)
+	if got := fmt.Sprint(s.Status.Conditions); strings.Contains(got, "outdated") || !strings.Contains(got, "ONLINE") {
+		t.Errorf("the conditions are %s", got)
+	}
+}
+
+func TestEvacuationWaitsForRecovery(t *testing.T) {
+	b := newStuckEvacuation(t)
 	b.sim.LoseDatabase()
 	server := httptest.NewServer(b.sim.Controller().API())
 	defer server.Close()

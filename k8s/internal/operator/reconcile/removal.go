@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -76,6 +77,9 @@ func (r *Satellite) applyDeletionPolicy(ctx context.Context, s *v1.LinstorSatell
 			return err
 		}
 	}
+	if err == nil {
+		observeDeparting(s, n)
+	}
 	switch {
 	case storage.IsNotFound(err):
 		return setEvacuationConditions(s, nil)
@@ -91,6 +95,12 @@ func (r *Satellite) applyDeletionPolicy(ctx context.Context, s *v1.LinstorSatell
 		}
 	}
 	return setEvacuationConditions(s, r.finishEvacuation(ctx, c, s))
+}
+
+// observeDeparting keeps the conditions current while the node is being removed, and therefore no longer configured.
+func observeDeparting(s *v1.LinstorSatellite, n api.Node) {
+	setCondition(&s.Status.Conditions, s.Generation, v1.Available, checkOnline(n), n.ConnectionStatus)
+	meta.RemoveStatusCondition(&s.Status.Conditions.Conditions, v1.Configured)
 }
 
 // awaitRecovery keeps the satellite of a node with data running while a new database does not know that data. The node

@@ -108,13 +108,8 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	// Publish the fingerprint in every pass, because it changes when the database is lost, and again when it
 	// is restored.
 	err = cmp.Or(r.publishFingerprint(ctx, c, s), err)
-	message := ""
-	if err == nil && n.ConnectionStatus != "ONLINE" {
-		err = waitingError{strings.TrimSpace(n.ConnectionStatus + " " + n.ConnectionReason)}
-	} else {
-		message = n.ConnectionStatus
-	}
-	setCondition(&s.Status.Conditions, s.Generation, v1.Available, err, message)
+	err = cmp.Or(err, checkOnline(n))
+	setCondition(&s.Status.Conditions, s.Generation, v1.Available, err, n.ConnectionStatus)
 	if err == nil {
 		s.Status.StorageProviders = sortedStrings(n.StorageProviders)
 		s.Status.DeviceLayers = sortedStrings(n.ResourceLayers)
@@ -127,6 +122,13 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	}
 	setCondition(&s.Status.Conditions, s.Generation, v1.Configured, err, "")
 	return err
+}
+
+func checkOnline(n api.Node) error {
+	if n.ConnectionStatus != "ONLINE" {
+		return waitingError{strings.TrimSpace(n.ConnectionStatus + " " + n.ConnectionReason)}
+	}
+	return nil
 }
 
 // labelNode sets a label of a node to "true", or removes it.
