@@ -37,8 +37,7 @@ func evacuateSnapshots(tx *model.Tx, node string) {
 				options += " --node " + node
 			}
 			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s %s', "+
-				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, options, node) +
-				rc.Correction
+				"or restore it into a new resource on another node. ", s.Definition, options) + rc.Correction
 		} else if other := lastingCopy(tx.World, s); other != "" {
 			rc.ObjRefs[v1.RefSnapshotAlsoOn] = other
 		}
