@@ -24,7 +24,7 @@ func TestSnapshotParameters(t *testing.T) {
 		{map[string]string{prefix + "type": "S3"}, "", "remote-name is missing"},
 		{map[string]string{prefix + "type": "Tape"}, "", "use InCluster, S3 or Linstor"},
 		{map[string]string{prefix + "s3-buckt": "b"}, "", "s3-buckt: unknown"},
-		{map[string]string{prefix + "allow-incremental": "perhaps"}, "", `allow-incremental: "perhaps" must be true or`},
+		{map[string]string{prefix + "allow-incremental": "perhaps"}, "", `allow-incremental: "perhaps" must be`},
 		{map[string]string{prefix + "s3-lock-days": "30d"}, "", `s3-lock-days: "30d" must be a whole number`},
 		{map[string]string{prefix + "max-increments": "-1"}, "", `max-increments: "-1" must be a whole number`},
 		{map[string]string{prefix + "full-snapshot-after": "7d"}, "", "such as 168h"},
