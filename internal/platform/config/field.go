@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,7 +55,11 @@ func (f *field) parse(text string) (problem string) {
 		}
 		*p = v
 	case *[]string:
-		*p = slices.DeleteFunc(strings.Split(text, ","), func(s string) bool { return s == "" })
+		items, ok := parseList(text)
+		if !ok {
+			return "is not a list of strings"
+		}
+		*p = items
 	case *time.Duration:
 		v, err := time.ParseDuration(text)
 		if err != nil || v < 0 {
@@ -95,7 +98,7 @@ func (f *field) text() string {
 	case *int:
 		return strconv.Itoa(*p)
 	case *[]string:
-		return strings.Join(*p, ",")
+		return formatList(*p)
 	case *time.Duration:
 		return p.String()
 	}

@@ -140,7 +140,7 @@ func literalText(f *field, v *unstable.Node) (string, bool) {
 			}
 			items = append(items, string(it.Node().Data))
 		}
-		return strings.Join(items, ","), v.Kind == unstable.Array
+		return formatList(items), v.Kind == unstable.Array
 	default:
 		if isNumber || v.Kind == unstable.Bool {
 			return number, f.check == nil // only free-form text

@@ -89,15 +89,23 @@ func (s *settings) load(file string) (rest []string, err error) {
 		problems = problems.add(err)
 	}
 	for _, p := range overrides {
-		f := s.find(p.key)
-		if _, isList := f.ptr.(*[]string); isList && f.source == p.source && p.source != sourceSet {
-			p.value = f.text() + "," + p.value // a repeated option extends its list
-		}
-		if err := f.set(p.value, p.source); err != nil {
+		if err := s.find(p.key).override(p); err != nil {
 			return rest, &UsageError{Message: err.Error()}
 		}
 	}
 	return rest, problems.orNil()
+}
+
+// override assigns a value from the command line. A repeated option extends its list.
+func (f *field) override(o override) error {
+	list, isList := f.ptr.(*[]string)
+	if !isList || f.source != o.source || o.source == sourceSet {
+		return f.set(o.value, o.source)
+	}
+	earlier := *list
+	err := f.set(o.value, o.source)
+	*list = slices.Concat(earlier, *list)
+	return err
 }
 
 func (s *settings) find(key string) *field {
