@@ -24,7 +24,8 @@ needs() {
 		release-check) needs "${release_suites[@]}" ;;
 		test-race)
 			echo root "$race_detector $file_systems" mkfs.btrfs=btrfs-progs drbdadm=drbd-utils lvm=lvm2 zstd=zstd \
-				thin_check=thin-provisioning-tools promtool=prometheus systemd-analyze=systemd moto_server=pypi:moto
+				thin_check=thin-provisioning-tools promtool=prometheus systemd-analyze=systemd moto_server=pypi:moto \
+				slapd=slapd
 			;;
 		test-servers)
 			echo root "$race_detector $file_systems $databases" minio=conda:minio-server ip=iproute2 zstd=zstd \

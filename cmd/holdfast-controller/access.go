@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
@@ -21,7 +23,7 @@ func authConfig(c *config.Controller) (authn.Config, error) {
 		out.Hosts = append(out.Hosts, host)
 	}
 	for _, r := range c.Access.Roles {
-		g, err := authz.ParseGrant(r)
+		g, err := parseGrant(r, c.LDAP)
 		if err != nil {
 			return out, err
 		}
@@ -36,4 +38,19 @@ func authConfig(c *config.Controller) (authn.Config, error) {
 		})
 	}
 	return out, nil
+}
+
+// parseGrant parses an entry of access.roles, and expands the name of its LDAP group.
+func parseGrant(entry string, directory config.LDAP) (authz.Grant, error) {
+	g, err := authz.ParseGrant(entry)
+	group, isGroup := g.LDAPGroup()
+	if err != nil || !isGroup || !directory.Enabled {
+		return g, err
+	}
+	dn, err := ldap.GroupDN(group, cmp.Or(directory.GroupBase, directory.SearchBase))
+	if err != nil {
+		return g, fmt.Errorf("roles: %q: %w", entry, err)
+	}
+	g.Name = "@" + dn
+	return g, nil
 }

@@ -60,6 +60,9 @@ func (c *Controller) accessFields() []*field {
 			help: "Base DN of the search with `ldap.search_filter`."},
 		{key: "ldap.search_filter", ptr: &c.LDAP.SearchFilter,
 			help: "Filter that a user must match; it may contain `{user}`."},
+		{key: "ldap.group_base", ptr: &c.LDAP.GroupBase,
+			help: "Parent entry of the groups that `access.roles` names without their DN; by default " +
+				"`ldap.search_base`."},
 	}
 }
 

@@ -69,6 +69,8 @@ type LDAP struct {
 	URI, DN      string
 	SearchBase   string
 	SearchFilter string
+	// GroupBase is the parent entry of the groups that access.roles names without their DN.
+	GroupBase string
 }
 
 // DefaultController returns the controller's default settings.

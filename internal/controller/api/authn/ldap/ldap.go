@@ -158,18 +158,3 @@ func (d *Directory) isCanonicalName(e *ldap.Entry, user string) bool {
 	}
 	return slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, user) })
 }
-
-// groupsOf returns the user's groups, each both as a full DN and as the value of its first component.
-func groupsOf(e *ldap.Entry) []string {
-	if e == nil {
-		return nil
-	}
-	var out []string
-	for _, g := range e.GetEqualFoldAttributeValues("memberOf") {
-		out = append(out, g)
-		if name, err := ldap.ParseDN(g); err == nil && len(name.RDNs) > 0 && len(name.RDNs[0].Attributes) > 0 {
-			out = append(out, name.RDNs[0].Attributes[0].Value)
-		}
-	}
-	return out
-}

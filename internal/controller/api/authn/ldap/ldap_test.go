@@ -16,7 +16,10 @@ import (
 // fakeDirectory is an LDAP server with a single user, alice.
 type fakeDirectory struct{}
 
-const alice = "uid=alice,ou=people,dc=example"
+const (
+	alice   = "uid=alice,ou=people,dc=example"
+	storage = "cn=storage,ou=groups,dc=example"
+)
 
 // canonicalDN normalizes a DN as an LDAP server does: spaces around a value are ignored, and Active Directory
 // also accepts a user's email address.
@@ -43,7 +46,7 @@ func (fakeDirectory) Search(_ string, req server.SearchRequest, _ net.Conn) (ser
 		(strings.Contains(req.Filter, "(uid=alice)") && strings.Contains(req.Filter, "storage")) {
 		out.Entries = []*server.Entry{{DN: alice, Attributes: []*server.EntryAttribute{
 			{Name: "objectClass", Values: []string{"person"}}, {Name: "uid", Values: []string{"alice"}},
-			{Name: "memberOf", Values: []string{"cn=storage,ou=groups,dc=example"}}}}}
+			{Name: "memberOf", Values: []string{"CN=storage, ou=groups,dc=example"}}}}}
 	}
 	return out, nil
 }
@@ -84,8 +87,8 @@ func TestAuthenticate(t *testing.T) {
 			if errors.Is(err, authn.ErrInvalidCredentials) != tt.rejected || (!tt.rejected && err != nil) {
 				t.Fatalf("Authenticate returned %v", err)
 			}
-			if !tt.rejected && !slices.Contains(groups, "storage") {
-				t.Errorf("groups = %v, want storage among them", groups)
+			if !tt.rejected && !slices.Equal(groups, []string{storage}) {
+				t.Errorf("groups = %v, want only the DN of storage", groups)
 			}
 		})
 	}
@@ -95,7 +98,7 @@ func TestAuthenticate(t *testing.T) {
 		SearchBase:   "dc=example",
 		SearchFilter: "(&(uid={user})(memberOf=cn=storage,ou=groups,dc=example))",
 	})
-	if groups, err := d.Authenticate(t.Context(), "alice", "right"); err != nil || !slices.Contains(groups, "storage") {
+	if groups, err := d.Authenticate(t.Context(), "alice", "right"); err != nil || !slices.Contains(groups, storage) {
 		t.Errorf("login by email address: groups = %v, err = %v", groups, err)
 	}
 	d = ldap.New(ldap.Config{URI: "ldap://127.0.0.1:1", DN: "uid={user}"})
