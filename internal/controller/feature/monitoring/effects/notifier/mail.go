@@ -47,6 +47,8 @@ func sendMail(ctx context.Context, server *url.URL, r v1.NotificationReceiver, n
 		return err
 	}
 	if offersTLS, _ := c.Extension("STARTTLS"); offersTLS && server.Scheme == "smtp" {
+		// A local relay usually has a self-signed certificate, and its traffic crosses no network.
+		config.InsecureSkipVerify = isLocalRelay(host, conn.RemoteAddr())
 		if err := c.StartTLS(config); err != nil {
 			return fmt.Errorf("STARTTLS failed: %w", err)
 		}
@@ -59,6 +61,14 @@ func sendMail(ctx context.Context, server *url.URL, r v1.NotificationReceiver, n
 		}
 	}
 	return submit(c, r, n)
+}
+
+// isLocalRelay reports whether the URL names this host, and the connection stays on it. Any other name could have
+// been pointed at a local process through DNS.
+func isLocalRelay(host string, remote net.Addr) bool {
+	tcp, ok := remote.(*net.TCPAddr)
+	isLocalName := strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+	return ok && isLocalName && tcp.IP.IsLoopback()
 }
 
 // passwordAuth extends PLAIN, and its check for TLS, to servers that offer only LOGIN, such as Microsoft Exchange.
