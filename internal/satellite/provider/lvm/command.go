@@ -20,6 +20,17 @@ func command(tool string, args ...string) hostio.Cmd {
 	return hostio.Command(append([]string{tool, "--config", drbdFilter}, args...)...)
 }
 
+// reportDefaults restores the defaults of the settings in lvm.conf that change the text of a report. With others,
+// the JSON is malformed, or a tag or a missing disk is misread.
+const reportDefaults = `report { output_format="basic" list_item_separator="," prefixes=0 binary_values_as_numeric=0 ` +
+	`mark_hidden_devices=1 compact_output=0 compact_output_cols="" columns_as_rows=0 buffered=1 } ` +
+	`log { command_names=0 prefix="  " report_command_log=0 }`
+
+// reportCommand returns a command whose output is parsed.
+func reportCommand(tool string, args ...string) hostio.Cmd {
+	return hostio.Command(append([]string{tool, "--config", drbdFilter + " " + reportDefaults}, args...)...)
+}
+
 func newStep(effect provider.Effect, why string, c hostio.Cmd) provider.Step {
 	return provider.Step{Cmd: &c, Why: why, Effect: effect}
 }

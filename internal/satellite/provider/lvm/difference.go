@@ -123,8 +123,9 @@ func differenceCommand(
 
 // thinID returns the device ID of a volume in its thin pool.
 func thinID(ctx context.Context, h hostio.Host, b backing, v *provider.ObservedDevice) (string, error) {
-	r, err := hostio.RunChecked(ctx, h,
-		command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.qualifiedName(v.Name)))
+	c := reportCommand("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID),
+		b.qualifiedName(v.Name))
+	r, err := hostio.RunChecked(ctx, h, c)
 	if err != nil {
 		return "", err
 	}

@@ -24,7 +24,7 @@ func readSelections(ctx context.Context, h hostio.Host, pools []provider.Pool, f
 		if err != nil {
 			continue // poolState reports the error for every affected pool.
 		}
-		c := command("pvs", append([]string{"--reportformat", "json", "-o", "pv_name,vg_name"}, args...)...)
+		c := reportCommand("pvs", append([]string{"--reportformat", "json", "-o", "pv_name,vg_name"}, args...)...)
 		r, err := hostio.RunChecked(ctx, h, c)
 		if err != nil {
 			return fmt.Errorf("cannot list physical volumes by %s: %w", KeyPVSelection, err)

@@ -37,6 +37,10 @@ func (realHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 
 func (realHost) ReadFile(_ context.Context, name string) ([]byte, error) { return os.ReadFile(name) }
 
+func (realHost) Glob(_ context.Context, pattern string) ([]string, error) {
+	return filepath.Glob(pattern)
+}
+
 // needReal skips the test if real volumes cannot be created.
 func needReal(t *testing.T) {
 	t.Helper()

@@ -87,7 +87,7 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 // without volumes, because a missing volume would be recreated or considered deleted.
 func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, error) {
 	f := scanResult{vgs: map[string]volumeGroup{}, lvs: map[string]map[string]lvRow{}}
-	c := command("vgs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", vgFields},
+	c := reportCommand("vgs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", vgFields},
 		names...)...)
 	r, err := h.Run(ctx, c)
 	if err != nil {
@@ -110,7 +110,7 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 		return f, nil
 	}
 	r, err = hostio.RunChecked(ctx, h,
-		command("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields},
+		reportCommand("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields},
 			known...)...))
 	if err != nil {
 		return f, fmt.Errorf("cannot list logical volumes: %w", err)

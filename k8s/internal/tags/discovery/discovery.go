@@ -42,16 +42,18 @@ type Watcher struct {
 // New returns a Watcher.
 func New(cfg Config) *Watcher { return &Watcher{cfg: cfg, logged: map[string]string{}} }
 
-// lvmFilter excludes DRBD devices, because LVM volumes on them belong to the user of the device.
-const lvmFilter = `devices { global_filter = [ "r|^/dev/drbd.*|" ] }`
+// lvmConfig excludes DRBD devices, because LVM volumes on them belong to the user of the device. It also restores
+// the defaults of the settings in lvm.conf that would garble the report or its lists of tags.
+const lvmConfig = `devices { global_filter = [ "r|^/dev/drbd.*|" ] } ` +
+	`report { list_item_separator="," prefixes=0 } log { command_names=0 prefix="  " }`
 
 // Reconcile scans the tags once and creates the missing pools and classes.
 func (w *Watcher) Reconcile(ctx context.Context) error {
-	vgs, err := w.cfg.Run(ctx, "vgs", "--config", lvmFilter, "--reportformat", "json", "-o", "vg_name,vg_tags")
+	vgs, err := w.cfg.Run(ctx, "vgs", "--config", lvmConfig, "--reportformat", "json", "-o", "vg_name,vg_tags")
 	if err != nil {
 		return fmt.Errorf("cannot list volume groups: %w", err)
 	}
-	lvs, err := w.cfg.Run(ctx, "lvs", "--config", lvmFilter, "--reportformat", "json", "-o",
+	lvs, err := w.cfg.Run(ctx, "lvs", "--config", lvmConfig, "--reportformat", "json", "-o",
 		"lv_name,vg_name,lv_attr,lv_tags")
 	if err != nil {
 		return fmt.Errorf("cannot list thin pools: %w", err)
