@@ -68,8 +68,8 @@ type ScheduleModify struct {
 	RetentionByAge
 }
 
-// RetentionByAge keeps the newest backup of each of the last hours, days, weeks and months of 30 days, in addition
-// to the backups that KeepRemote keeps. A nil field leaves its setting unchanged, and 0 removes it.
+// RetentionByAge keeps the newest backup of each of the last hours, days, weeks and months in the controller's time
+// zone, in addition to the backups that KeepRemote keeps. A nil field leaves its setting unchanged, and 0 removes it.
 type RetentionByAge struct {
 	KeepHourly  *int32 `json:"keep_hourly,omitempty"`
 	KeepDaily   *int32 `json:"keep_daily,omitempty"`

@@ -26,7 +26,8 @@ type Catalog struct {
 	Encrypted, Unfetched []string
 	// Progress holds the progress of running transfers by backup ID.
 	Progress map[string]v1.BackupProgress
-	// ListedAt is when the listing of the bucket started. Later backups may be missing.
+	// ListedAt is when the listing of the bucket started, in the controller's time zone. Later backups may be
+	// missing.
 	ListedAt time.Time
 }
 

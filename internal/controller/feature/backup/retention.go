@@ -51,7 +51,7 @@ func evaluateRetention(
 		return isFuture || b.Released || !IsIntact(w, t.Remote, c, b)
 	})
 	kept.addRecent(all, intact, max(*cmp.Or(s.KeepRemote, new(1)), 1))
-	kept.addByAge(intact, s.KeepByAge)
+	kept.addByAge(intact, s.KeepByAge, c.ListedAt.Location())
 	if b, ok := c.Find(t.Backup); ok && slices.Contains(all, b) {
 		kept.add("new", b) // if the clock was set back, the new backup looks like the oldest
 	}
@@ -94,20 +94,20 @@ func (k keepReasons) addRecent(all, intact []*backupmanifest.Backup, count int) 
 	k.add("recent", all...)
 }
 
-func (k keepReasons) addByAge(intact []*backupmanifest.Backup, keep v1.RetentionByAge) {
+func (k keepReasons) addByAge(intact []*backupmanifest.Backup, keep v1.RetentionByAge, zone *time.Location) {
 	var times []time.Time
 	for _, b := range intact {
-		times = append(times, time.UnixMilli(b.Manifest.DataTime()))
+		times = append(times, time.UnixMilli(b.Manifest.DataTime()).In(zone))
 	}
-	add := func(reason string, count *int32, period time.Duration) {
+	add := func(reason string, count *int32, period snapshotting.Period) {
 		for _, i := range snapshotting.Retained(times, int(*cmp.Or(count, new(int32))), period, 0) {
 			k.add(reason, intact[i])
 		}
 	}
-	add("hourly", keep.KeepHourly, time.Hour)
+	add("hourly", keep.KeepHourly, snapshotting.Hour)
 	add("daily", keep.KeepDaily, snapshotting.Day)
-	add("weekly", keep.KeepWeekly, 7*snapshotting.Day)
-	add("monthly", keep.KeepMonthly, 30*snapshotting.Day)
+	add("weekly", keep.KeepWeekly, snapshotting.Week)
+	add("monthly", keep.KeepMonthly, snapshotting.Month)
 }
 
 func previewRetention(w *model.World, r *route.Request, in *v1.RetentionRequest) ([]v1.RetentionDecision, error) {

@@ -28,13 +28,13 @@ const (
 	defaultKeep   = 10
 )
 
-// retentionPeriods maps each retention property to the length of its period. The property sets the number of
+// retentionPeriods maps each retention property to its period. The property sets the number of
 // periods for which the newest snapshot is kept.
-func retentionPeriods() map[string]time.Duration {
-	return map[string]time.Duration{
-		"AutoSnapshot/KeepHourly": time.Hour,
-		"AutoSnapshot/KeepDaily":  24 * time.Hour,
-		"AutoSnapshot/KeepWeekly": 7 * 24 * time.Hour,
+func retentionPeriods() map[string]snapshotting.Period {
+	return map[string]snapshotting.Period{
+		"AutoSnapshot/KeepHourly": snapshotting.Hour,
+		"AutoSnapshot/KeepDaily":  snapshotting.Day,
+		"AutoSnapshot/KeepWeekly": snapshotting.Week,
 	}
 }
 
@@ -138,8 +138,8 @@ func RecordMissed(tx *model.Tx, definition, reason string) {
 }
 
 // ExpiredAutomatic returns the automatic snapshots of a resource definition that no retention setting keeps.
-// They are neither among the newest snapshots nor the newest of a retained hour, day or week.
-func ExpiredAutomatic(w *model.World, d *model.Definition) []*model.SnapshotDefinition {
+// They are neither among the newest snapshots nor the newest of a retained hour, day or week in the zone.
+func ExpiredAutomatic(w *model.World, d *model.Definition, zone *time.Location) []*model.SnapshotDefinition {
 	all := automaticSnapshots(w, d.Name)
 	keep := intProp(w, d, keyKeep, defaultKeep)
 	if keep <= 0 || len(all) <= keep {
@@ -150,7 +150,7 @@ func ExpiredAutomatic(w *model.World, d *model.Definition) []*model.SnapshotDefi
 	interval := time.Duration(intProp(w, d, keyIntervalMinutes, 0)) * time.Minute
 	var times []time.Time
 	for _, s := range all {
-		times = append(times, *s.ScheduledAt)
+		times = append(times, s.ScheduledAt.In(zone))
 	}
 	for key, period := range retentionPeriods() {
 		for _, i := range snapshotting.Retained(times, intProp(w, d, key, 0), period, interval) {
@@ -172,7 +172,7 @@ func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 		next.AutoSnapshotFailure = nil
 		tx.PutDefinition(&next)
 	}
-	for _, s := range ExpiredAutomatic(tx.World, d) {
+	for _, s := range ExpiredAutomatic(tx.World, d, tx.Now.Location()) {
 		var nodes []string
 		for _, n := range s.Nodes {
 			nodes = append(nodes, n.Node)

@@ -26,7 +26,7 @@ func TestExpiredAutomatic(t *testing.T) {
 		{map[string]string{keep: "0"}, 21 * 24},
 		{map[string]string{keep: "1", "AutoSnapshot/KeepHourly": "24"}, 24},
 		{map[string]string{keep: "1", "AutoSnapshot/KeepDaily": "7"}, 7},
-		{map[string]string{keep: "1", "AutoSnapshot/KeepWeekly": "2", "AutoSnapshot/KeepDaily": "2"}, 4},
+		{map[string]string{keep: "1", "AutoSnapshot/KeepWeekly": "2", "AutoSnapshot/KeepDaily": "2"}, 3},
 	} {
 		now, n := start, 0
 		w := model.NewWorld()
@@ -46,7 +46,7 @@ func TestExpiredAutomatic(t *testing.T) {
 				ScheduledAt: &at,
 			})
 			d, _ := tx.Definitions.Get("data")
-			for _, s := range snapshot.ExpiredAutomatic(tx.World, d) {
+			for _, s := range snapshot.ExpiredAutomatic(tx.World, d, time.UTC) {
 				tx.DeleteSnapshot("data", s.Name)
 			}
 			w = tx.Commit(uint64(i + 2))
@@ -83,7 +83,7 @@ func TestClockJumps(t *testing.T) {
 		}
 		tx.PutSnapshot(&model.SnapshotDefinition{Definition: "data", Name: fmt.Sprint(i), ScheduledAt: &now,
 			Props: map[string]string{snapshotting.KeySequence: fmt.Sprint(i)}})
-		for _, s := range snapshot.ExpiredAutomatic(tx.World, d) {
+		for _, s := range snapshot.ExpiredAutomatic(tx.World, d, time.UTC) {
 			tx.DeleteSnapshot("data", s.Name)
 		}
 		// Each jump shifts the ages by an hour.

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backupkey"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
@@ -123,7 +122,7 @@ func (s *Runner) publish(ctx context.Context, b bucket, key string, m backupmani
 			return fmt.Errorf("the remote does not support locks: %w", shipping.ErrPermanent)
 		}
 		// Locks end at midnight, so that those of a chain are extended only once a day.
-		until := time.Now().UTC().Truncate(snapshotting.Day).AddDate(0, 0, int(days)+1)
+		until := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, int(days)+1)
 		m.Holdfast.LockedUntil = until
 		if err := s.lockChain(ctx, b, locker, key, m); err != nil {
 			return err
