@@ -29,7 +29,7 @@ needs() {
 			;;
 		test-servers)
 			echo root "$race_detector $file_systems $databases" minio=conda:minio-server ip=iproute2 zstd=zstd \
-				amtool=prometheus-alertmanager aiosmtpd=python3-aiosmtpd
+				amtool=prometheus-alertmanager aiosmtpd=python3-aiosmtpd clevis=clevis /usr/libexec/tangd=tang
 			;;
 		test-browser) echo root "$race_detector" chromium=chromium npm=npm ;;
 		test-kubernetes)

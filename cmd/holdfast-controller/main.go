@@ -108,6 +108,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		StartSpecialNode: special.Start,
 		GUIDir:           c.GUIDir,
 		MasterPassphrase: c.MasterPassphrase,
+		FetchPassphrase:  passphraseCommand(c.PassphraseCommand, passphraseTimeout),
 		RequireJoinToken: c.RequireJoinToken,
 		Settings:         c.Settings(),
 		Version:          version.Get().API(),

@@ -115,6 +115,9 @@ type Config struct {
 	// MasterPassphrase is entered at startup, or set if the cluster has none. If it is empty, encrypted
 	// volumes stay locked until a user enters the passphrase.
 	MasterPassphrase string
+	// FetchPassphrase, if not nil, supplies MasterPassphrase in the background, and is retried until the master key
+	// is unlocked. Its errors are shown to all users, so they must not contain a secret.
+	FetchPassphrase func(context.Context) (string, error)
 	// Access configures authentication. The zero value accepts only tokens.
 	Access authn.Config
 	// TokenFile is the file with the token for root on this host. If empty, no token is created.
@@ -273,7 +276,7 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	}
 	c.recordAccessMode(gctx)
 	c.ensureRootToken(gctx)
-	c.unlock(gctx)
+	c.unlock(gctx, g)
 	g.Go(func() error { c.links.Run(gctx); return nil })
 	if c.changeLog != nil {
 		g.Go(func() error { c.changeLog.Run(gctx); return nil })

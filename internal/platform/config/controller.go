@@ -52,6 +52,9 @@ type Controller struct {
 	LDAP             LDAP
 	// MasterPassphrase unlocks the cluster's secrets at startup.
 	MasterPassphrase string
+	// PassphraseCommand is a program with its arguments that prints the master passphrase. It is empty if
+	// MasterPassphrase is set.
+	PassphraseCommand []string
 	// SatelliteTimeout is how long an API request waits for satellites.
 	SatelliteTimeout time.Duration
 	// Args holds the command-line arguments that are not options.
@@ -112,7 +115,7 @@ func LoadController(in Input) (*Controller, error) {
 		c.DB.Path = defaultDatabase(in.Stat)
 	}
 	c.resolveHTTPS()
-	problems := Problems(nil).add(err)
+	problems := Problems(nil).add(err).add(c.readPassphraseCredential())
 	return c, append(problems, append(c.check(), c.validateDependencies()...)...).orNil()
 }
 
@@ -129,6 +132,7 @@ func (c *Controller) validateDependencies() (problems Problems) {
 	}
 	problems = append(problems, c.validateAccess()...)
 	problems = append(problems, c.validateDatabase()...)
+	problems = append(problems, c.validatePassphrase()...)
 	if key := c.SatellitePEM.firstMissingSetting("satellites", true); c.SatellitePEM != (Certificates{}) && key != "" {
 		problems = append(problems,
 			c.problem(key, "is also required, because SSL satellite connections use certificates on both sides",

@@ -71,7 +71,11 @@ func (c *Controller) buildFields() []*field {
 	)
 	fields = append(fields,
 		&field{key: "encrypt.passphrase", ptr: &c.MasterPassphrase, secret: true,
-			help: "Master passphrase, which unlocks the cluster's secrets at startup."},
+			help: "Master passphrase, which unlocks the cluster's secrets at startup. The default is the systemd " +
+				"credential `" + passphraseCredential + "`."},
+		&field{key: "encrypt.passphrase_command", ptr: &c.PassphraseCommand, secret: true,
+			help: "Absolute path and arguments of a program that prints the master passphrase. The leader runs " +
+				"it until it succeeds."},
 		&field{key: "controller.wait", ptr: &c.SatelliteTimeout,
 			help: "How long an API request waits for the satellites."},
 	)

@@ -14,6 +14,8 @@ type ControllerStatus struct {
 	Unauthenticated bool
 	// HTTPSError is why the leader does not serve HTTPS although it should; empty otherwise.
 	HTTPSError string
+	// UnlockError is why the last attempt to enter the configured master passphrase failed; empty otherwise.
+	UnlockError string
 	// DatabaseBackupError is why the last automatic database backup failed; empty otherwise.
 	DatabaseBackupError string
 	// SafeModeReason is why the controller is in safe mode; empty in normal operation. In safe mode, nodes
@@ -125,6 +127,13 @@ func (tx *Tx) SetUnauthenticated(unauthenticated bool) {
 func (tx *Tx) SetDatabaseBackupError(reason string) {
 	if tx.status.DatabaseBackupError != reason {
 		tx.status.DatabaseBackupError, tx.touched.Status = reason, true
+	}
+}
+
+// SetUnlockError records why the configured master passphrase could not be entered.
+func (tx *Tx) SetUnlockError(reason string) {
+	if tx.status.UnlockError != reason {
+		tx.status.UnlockError, tx.touched.Status = reason, true
 	}
 }
 

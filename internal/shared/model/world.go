@@ -294,7 +294,7 @@ func (w *World) CopyStatusFrom(from *World) {
 		w.master = from.master
 	}
 	w.status.Unauthenticated, w.status.HA = from.status.Unauthenticated, from.status.HA
-	w.status.HTTPSError = from.status.HTTPSError
+	w.status.HTTPSError, w.status.UnlockError = from.status.HTTPSError, from.status.UnlockError
 	for s := range from.NodeStatus.All {
 		if _, ok := w.Nodes.Get(s.Node); ok {
 			w.NodeStatus.m.set(Key(s.Node), s)

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"cmp"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
@@ -18,39 +20,50 @@ func alerts() health.Checks {
 }
 
 func checkLockedVolumes(f *health.Collector) {
-	if _, unlocked := f.World.MasterKey(); unlocked || f.World.WrappedKey() == nil {
+	if _, unlocked := f.World.MasterKey(); unlocked {
 		return
 	}
-	add := func(severity, message string) {
-		f.Add("locked", "", func() v1.Alert {
-			return v1.Alert{
-				Kind:       v1.AlertLocked,
-				Severity:   severity,
-				Message:    message,
-				Cause:      "the master passphrase has not been entered since the controller was started",
-				Correction: "Enter the master passphrase.",
-				Command:    "holdfast encryption enter-passphrase",
-			}
-		})
+	severity, message := lockedImpact(f.World)
+	cause := "the master passphrase has not been entered since the controller was started"
+	correction := "Enter the master passphrase."
+	command := "holdfast encryption enter-passphrase"
+	if failure := f.World.ControllerStatus().UnlockError; failure != "" {
+		severity, message = cmp.Or(severity, v1.AlertWarning), cmp.Or(message, "The automatic unlock has failed.")
+		cause, correction = failure, "Repair the source of the passphrase on the leader, or enter it by hand."
 	}
-	for r := range f.World.Resources.All {
+	if f.World.WrappedKey() == nil {
+		command = "holdfast encryption create-passphrase"
+	}
+	if message == "" {
+		return
+	}
+	f.Add("locked", "", func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertLocked, Severity: severity, Message: message, Cause: cause,
+			Correction: correction, Command: command}
+	})
+}
+
+// lockedImpact describes the worst consequence of a locked master key. The message is empty if there is none.
+func lockedImpact(w *model.World) (severity, message string) {
+	if w.WrappedKey() == nil {
+		return "", ""
+	}
+	for r := range w.Resources.All {
 		if model.HasLayer(r.Stack, v1.LayerTypeLuks) {
-			add(v1.AlertCritical, "Encrypted volumes are locked.")
-			return
+			return v1.AlertCritical, "Encrypted volumes are locked."
 		}
 	}
-	for t := range f.World.Transfers.All {
-		if backingup.IsLocked(f.World, t) {
-			add(v1.AlertWarning, "Backups or restores are waiting for the master passphrase.")
-			return
+	for t := range w.Transfers.All {
+		if backingup.IsLocked(w, t) {
+			return v1.AlertWarning, "Backups or restores are waiting for the master passphrase."
 		}
 	}
-	for t := range f.World.Targets.All {
+	for t := range w.Targets.All {
 		if t.EncryptedPassword != "" {
-			add(v1.AlertWarning, "Targets with CHAP cannot be started, changed or served from new replicas.")
-			return
+			return v1.AlertWarning, "Targets with CHAP cannot be started, changed or served from new replicas."
 		}
 	}
+	return "", ""
 }
 
 // checkRotation reports the nodes that have missed a rotation of the cluster's CA.

@@ -155,10 +155,10 @@ func unlock(w *model.World, source, passphrase string) (masterkey.Key, error) {
 // master passphrase exists yet. A wrong passphrase returns an error and leaves the master key locked.
 func ApplyConfiguredPassphrase(tx *model.Tx, passphrase string) error {
 	if tx.WrappedKey() == nil {
-		if err := volumekey.CheckPassphrase("encrypt.passphrase", passphrase); err != nil {
+		if err := volumekey.CheckPassphrase("the configured passphrase", passphrase); err != nil {
 			return err
 		}
 		return createMasterKey(tx, passphrase)
 	}
-	return acceptPassphrase(tx, "encrypt.passphrase in the configuration", passphrase)
+	return acceptPassphrase(tx, "the configured passphrase", passphrase)
 }

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+)
+
+const (
+	// passphraseTimeout limits one run of encrypt.passphrase_command.
+	passphraseTimeout = 30 * time.Second
+	// maxPassphraseBytes limits its output.
+	maxPassphraseBytes = 4096
+)
+
+// passphraseCommand returns a function that runs the program and returns what it prints, or nil without a program.
+// The arguments and the error output may contain secrets, so errors have neither.
+func passphraseCommand(argv []string, timeout time.Duration) func(context.Context) (string, error) {
+	if len(argv) == 0 {
+		return nil
+	}
+	return func(ctx context.Context) (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		output, err := readOutput(ctx, argv)
+		passphrase := config.TrimPassphrase(output)
+		switch {
+		case len(output) > maxPassphraseBytes:
+			return "", fmt.Errorf("encrypt.passphrase_command printed more than %d bytes", maxPassphraseBytes)
+		case ctx.Err() != nil:
+			return "", fmt.Errorf("encrypt.passphrase_command did not finish within %s", timeout)
+		case err != nil:
+			return "", fmt.Errorf("encrypt.passphrase_command failed: %w", err)
+		case passphrase == "":
+			return "", errors.New("encrypt.passphrase_command printed nothing")
+		}
+		return passphrase, nil
+	}
+}
+
+// readOutput runs a program, and stops reading when it has printed more than maxPassphraseBytes.
+func readOutput(ctx context.Context, argv []string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	// The children of a shell would otherwise outlive it, and pile up with every attempt.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = stdout.Close() })() // a daemonized child may hold the pipe open
+	output, err := io.ReadAll(io.LimitReader(stdout, maxPassphraseBytes+1))
+	_ = stdout.Close() // ends a program that is still printing
+	return output, errors.Join(err, cmd.Wait())
+}

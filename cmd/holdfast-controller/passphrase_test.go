@@ -1,0 +1,33 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestPassphraseCommand(t *testing.T) {
+	got, err := passphraseCommand([]string{"/bin/sh", "-c", "echo noise >&2; echo ' a,b '"}, time.Minute)(t.Context())
+	if err != nil || got != " a,b " {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestFailuresOfThePassphraseCommand(t *testing.T) {
+	for script, want := range map[string]string{
+		"echo hush; echo hush >&2; exit 3": "exit status 3",
+		"echo; : hush":                     "printed nothing",
+		"yes hush":                         "more than 4096 bytes",
+		"echo hush; sleep 600 | cat":       "did not finish",
+	} {
+		timeout := time.Minute
+		if want == "did not finish" {
+			timeout = 50 * time.Millisecond
+		}
+		got, err := passphraseCommand([]string{"/bin/sh", "-c", script}, timeout)(t.Context())
+		if text := fmt.Sprint(err); got != "" || !strings.Contains(text, want) || strings.Contains(text, "hush") {
+			t.Errorf("%s: got %q, %s; want %q", script, got, text, want)
+		}
+	}
+}

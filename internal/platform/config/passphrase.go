@@ -1,0 +1,50 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+)
+
+// passphraseCredential is the systemd credential from which LINSTOR 1.33 and newer read the master passphrase.
+const passphraseCredential = "linstor-masterpassphrase"
+
+// TrimPassphrase removes the line ending that editors and programs append to a passphrase.
+func TrimPassphrase(text []byte) string { return strings.TrimRight(string(text), "\r\n") }
+
+// readPassphraseCredential takes the master passphrase from systemd, unless another source has set it.
+func (c *Controller) readPassphraseCredential() error {
+	dir := c.in.Getenv("CREDENTIALS_DIRECTORY")
+	if dir == "" || c.MasterPassphrase != "" {
+		return nil
+	}
+	const source = "systemd credential " + passphraseCredential
+	text, err := c.in.ReadFile(filepath.Join(dir, passphraseCredential))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return Problem{Source: source, Message: fmt.Sprintf("cannot be read: %v", err),
+			Fix: "make it readable for the user that the daemon runs as"}
+	case TrimPassphrase(text) == "":
+		return Problem{Source: source, Message: "is empty", Fix: "store the master passphrase in it, or remove it"}
+	}
+	return c.find("encrypt.passphrase").set(TrimPassphrase(text), source)
+}
+
+func (c *Controller) validatePassphrase() Problems {
+	const key = "encrypt.passphrase_command"
+	switch {
+	case len(c.PassphraseCommand) == 0:
+		return nil
+	case c.MasterPassphrase != "":
+		other := c.find("encrypt.passphrase").source
+		return Problems{c.problem(key, "conflicts with the passphrase from "+other, "remove one of them")}
+	case !filepath.IsAbs(c.PassphraseCommand[0]) || strings.ContainsAny(c.PassphraseCommand[0], " \t"):
+		return Problems{c.problem(key, "does not start with the absolute path of a program",
+			`make each argument an element, as in ["/bin/sh", "-c", "clevis decrypt </etc/linstor/passphrase.jwe"]`)}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package config
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"strings"
+	"testing"
+)
+
+// withCredential adds the systemd credential. The content "denied" makes it unreadable.
+func withCredential(file, content string) Input {
+	in := input(controllerFile, file, map[string]string{"CREDENTIALS_DIRECTORY": "/run/credentials"})
+	readOther := in.ReadFile
+	in.ReadFile = func(path string) ([]byte, error) {
+		switch {
+		case path != "/run/credentials/linstor-masterpassphrase":
+			return readOther(path)
+		case content == "denied":
+			return nil, fs.ErrPermission
+		}
+		return []byte(content), nil
+	}
+	return in
+}
+
+func TestPassphraseCredential(t *testing.T) {
+	otherCredentials := input(controllerFile, "", map[string]string{"CREDENTIALS_DIRECTORY": "/run/credentials"})
+	for want, in := range map[string]Input{
+		" hush ":    withCredential("", " hush \n"),
+		"hush-file": withCredential("encrypt.passphrase = 'hush-file'", "hush"),
+		"":          otherCredentials,
+	} {
+		c, err := LoadController(in)
+		if err != nil || c.MasterPassphrase != want {
+			t.Errorf("got %q, %v; want %q", c.MasterPassphrase, err, want)
+		}
+		var shown bytes.Buffer
+		if err := c.Show(&shown, false); err != nil || strings.Contains(shown.String(), "hush") {
+			t.Errorf("the settings are shown as %s, %v", &shown, err)
+		}
+	}
+}
+
+func TestInvalidSourcesOfThePassphrase(t *testing.T) {
+	const command = "encrypt.passphrase_command = "
+	for want, in := range map[string]Input{
+		"is empty":                          withCredential("", "\n"),
+		"cannot be read":                    withCredential("", "denied"),
+		"passphrase from systemd":           withCredential(command+"['/bin/get']", "hush"),
+		"absolute path":                     input(controllerFile, command+"['echo', 'hush']", nil),
+		"make each argument an element, as": input(controllerFile, command+"['/bin/echo hush']", nil),
+		"use a list of strings":             input(controllerFile, command+"'/bin/echo hush'", nil),
+	} {
+		_, err := LoadController(in)
+		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "hush") {
+			t.Errorf("got %s, want %q", text, want)
+		}
+	}
+}
