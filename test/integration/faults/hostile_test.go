@@ -200,6 +200,42 @@ func TestHostileNodeHarmsOnlyItself(t *testing.T) {
 	}
 }
 
+// TestHostNameClaimedBeforeBecomingAPeer lets a node without replicas claim a name, and then tries to give it one.
+func TestHostNameClaimedBeforeBecomingAPeer(t *testing.T) {
+	claim := onWelcome(func(w *wire.Welcome) { w.Uname = "n1" })
+	for name, attacks := range map[string][]attack{
+		"at once":       {claim},
+		"in upper case": {onWelcome(func(w *wire.Welcome) { w.Uname = "N1" })},
+		"first without DRBD": {onWelcome(func(w *wire.Welcome) {
+			w.Uname, w.Layers = "n1", []v1.LayerType{v1.LayerTypeStorage}
+		}), claim},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.WithDRBD(t, 3)
+				defer c.Close()
+				c.Spawn("three", "data")
+				c.AddNode("n4", 64<<20)
+				c.Register("n4")
+				for _, a := range attacks {
+					setAttack(c, a)
+				}
+				c.Must("PUT", "/v1/nodes/n1/reconnect", nil)
+				c.Call("POST", "/v1/resource-definitions/data/resources/n4/make-available", struct{}{})
+				time.Sleep(time.Minute) // simulated time
+				if st, _ := c.World().NodeStatus.Get("n4"); st.State != model.ConnQuarantined {
+					t.Errorf("the node is %s", st.State)
+				}
+				for _, node := range []string{"n1", "n2", "n3"} {
+					if st, _ := c.World().ResourceStatus.Get("data", node); st.Problem != nil || !c.World().Online(node) {
+						t.Errorf("%s is offline, or has the problem %+v", node, st.Problem)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestQuarantineLastsUntilReconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		attempts := 0
