@@ -78,6 +78,9 @@ func Pools(w *model.World) []*placer.Pool {
 	for u := range w.PoolEntries {
 		out = append(out, cache.pools.get(v.inputs(u), describePool))
 	}
+	if weights(w).MaxThroughput != 0 {
+		addThroughput(w, out)
+	}
 	return out
 }
 

@@ -41,7 +41,7 @@ func TestNoPropertyIsIgnored(t *testing.T) {
 func TestPropertiesWithoutEffectWarn(t *testing.T) {
 	for key, value := range map[string]string{
 		"ExtCmd/KillTimeout": "1", "ExtCmdWaitTimeout": "1", "StorDriver/DMStats": "true", "NetCom/Plain/Port": "1",
-		"Autoplacer/Weights/MaxThroughput": "1", "Autoplacer/Weights/Misspelled": "1", "CopyAllSnaps": "true",
+		"Autoplacer/Weights/Misspelled": "1", "CopyAllSnaps": "true",
 	} {
 		next, changes, f := Modify(Controller, nil, map[string]string{key: value}, nil, nil)
 		if f != nil || len(next) != 1 {

@@ -22,7 +22,8 @@ func namespaceTable() []Property {
 			in:          ctrl,
 			Help:        "Weight of a placement strategy: Autoplacer/Weights/<strategy>",
 			checkSubkey: checkSingleLevel,
-			Deprecated:  "It has no effect: the strategies are MaxFreeSpace, MinReservedSpace and MinRscCount.",
+			Deprecated: "It has no effect: the strategies are MaxFreeSpace, MinReservedSpace, MinRscCount and " +
+				"MaxThroughput.",
 		},
 		{
 			Key:         "Paths/",
