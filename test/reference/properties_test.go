@@ -15,7 +15,7 @@ func propertyTables() (out string) {
 		switch {
 		case p.ReadOnlyReason != "":
 			readOnly += row(code(p.Key), objectsOf(p), sentence(p.Help))
-		case p.Deprecated+p.RejectReason+p.ReplacedBy != "":
+		case p.NoEffect+p.RejectReason+p.ReplacedBy != "":
 			ineffective += row(code(p.Key), objectsOf(p), whyIneffective(p))
 		default:
 			sections[namespaceOf(p.Key)] += propertyRow(p)
@@ -29,7 +29,7 @@ func propertyTables() (out string) {
 		out += "\n## " + title + "\n" + tableHead("Key", "Description", "Values", "Default", "Objects") + sections[name]
 	}
 	out += "\n## Read-only properties\n\nOnly Holdfast sets these.\n" + tableHead("Key", "Objects", "Description")
-	return out + readOnly + "\n## Renamed, deprecated and unsupported properties\n" +
+	return out + readOnly + "\n## Renamed, unused and unsupported properties\n" +
 		tableHead("Key", "Objects", "Status") + ineffective
 }
 
@@ -65,7 +65,7 @@ func whyIneffective(p prop.Property) string {
 	case p.RejectReason != "":
 		return "Rejected. " + sentence(p.RejectReason)
 	}
-	return "Deprecated. " + sentence(p.Deprecated)
+	return sentence(p.NoEffect)
 }
 
 func objectsOf(p prop.Property) string {

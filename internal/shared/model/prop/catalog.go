@@ -23,9 +23,9 @@ type Property struct {
 	ReadOnlyReason string
 	// Secret is set if the value must never be shown.
 	Secret bool
-	// Deprecated is not empty for a property that is stored but has no effect. The text says why, or what to
+	// NoEffect is not empty for a property that is stored but has no effect. The text says why, or what to
 	// do instead. Setting the property returns this text as a warning.
-	Deprecated string
+	NoEffect string
 	// RejectReason is not empty if the key is known but cannot be set, so that an unimplemented property does not
 	// appear to work. The text says what the user can do instead.
 	RejectReason string

@@ -15,8 +15,8 @@ const (
 	Set Op = iota
 	Replaced
 	Deleted
-	// Deprecated is not a change but a warning about a key in the request.
-	Deprecated
+	// NoEffect is not a change but a warning about a key in the request.
+	NoEffect
 )
 
 // Change is the effect of a modification on one property.
@@ -31,10 +31,10 @@ type Change struct {
 // RC returns the change as an entry of an API response. It never includes values.
 func (c Change) RC() v1.ApiCallRc {
 	switch c.Op {
-	case Deprecated:
+	case NoEffect:
 		return v1.ApiCallRc{
 			RetCode:    v1.WarnDeprecated,
-			Message:    "Property '" + c.Key + "' is deprecated.",
+			Message:    "Property '" + c.Key + "' is stored, but Holdfast does not use it.",
 			Correction: c.advice,
 		}
 	case Deleted:

@@ -28,12 +28,12 @@ func allEntries() []Property { return slices.Concat(append(tables(), namespaceTa
 func TestNoPropertyIsIgnored(t *testing.T) {
 	files := productLiterals(t)
 	for _, p := range allEntries() {
-		declared := p.Deprecated != "" || p.RejectReason != "" || p.ReadOnlyReason != ""
+		declared := p.NoEffect != "" || p.RejectReason != "" || p.ReadOnlyReason != ""
 		passed := slices.ContainsFunc(passThroughNamespaces, func(ns string) bool {
 			return strings.HasPrefix(p.Key, ns)
 		})
 		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.containsKey(p.Key) }) {
-			t.Errorf("no code reads %s: implement it, set Deprecated, or add it to passThroughNamespaces", p.Key)
+			t.Errorf("no code reads %s: implement it, set NoEffect, or add it to passThroughNamespaces", p.Key)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func TestPropertiesWithoutEffectWarn(t *testing.T) {
 		t.Errorf("setting an effective weight returns %+v, want no warning", changes)
 	}
 	for _, p := range allEntries() {
-		if p.Deprecated != "" && !strings.HasPrefix(p.Deprecated, "It has no effect") {
+		if p.NoEffect != "" && !strings.HasPrefix(p.NoEffect, "It has no effect") {
 			t.Errorf("the warning of %s does not say that it has no effect", p.Key)
 		}
 	}

@@ -21,8 +21,8 @@ func Infos(class Class) map[string]v1.PropsInfo {
 }
 
 func (p *Property) info() string {
-	if p.Deprecated != "" {
-		return "Deprecated: " + p.Deprecated
+	if p.NoEffect != "" {
+		return p.NoEffect
 	}
 	return p.Help
 }

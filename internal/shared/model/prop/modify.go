@@ -108,10 +108,10 @@ func checkOne(class Class, current map[string]string, raw, value string) (string
 
 // warning returns the warning for setting key, or nil if the property has an effect.
 func (p *Property) warning(key string) *Change {
-	if p.Deprecated == "" {
+	if p.NoEffect == "" {
 		return nil
 	}
-	return &Change{Op: Deprecated, Key: key, advice: p.Deprecated}
+	return &Change{Op: NoEffect, Key: key, advice: p.NoEffect}
 }
 
 // Warnings returns the warnings that Modify would report for the properties of a new object. It is needed

@@ -22,7 +22,7 @@ func namespaceTable() []Property {
 			in:          ctrl,
 			Help:        "Weight of a placement strategy: Autoplacer/Weights/<strategy>",
 			checkSubkey: checkSingleLevel,
-			Deprecated: "It has no effect: the strategies are MaxFreeSpace, MinReservedSpace, MinRscCount and " +
+			NoEffect: "It has no effect: the strategies are MaxFreeSpace, MinReservedSpace, MinRscCount and " +
 				"MaxThroughput.",
 		},
 		{
@@ -54,7 +54,7 @@ func namespaceTable() []Property {
 		},
 		{Key: "EBS/Tags/", Constraint: text(), in: backingClasses, Help: "A tag of new EBS volumes: EBS/Tags/<name>"},
 		{Key: "NetCom/", Constraint: text(), in: ctrl, Help: "Network connectors of earlier releases; has no effect",
-			Deprecated: "It has no effect: listeners are set up in the controller's configuration file."},
+			NoEffect: "It has no effect: listeners are set up in the controller's configuration file."},
 	}
 }
 

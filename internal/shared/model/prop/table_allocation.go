@@ -10,8 +10,8 @@ func allocationTable() []Property {
 		{Key: "MinorNrAutoRange", Constraint: minorRange(), Default: "1000-49999", in: ctrl,
 			Help: "DRBD minor numbers that are allocated to new volumes"},
 		{Key: "SpecStltPortAutoRange", Constraint: portRanges(), Default: "10000-10999", in: ctrl,
-			Help:       "TCP ports for special satellites, which run on the controller host",
-			Deprecated: "It has no effect: no ports are allocated from this range."},
+			Help:     "TCP ports for special satellites, which run on the controller host",
+			NoEffect: "It has no effect: no ports are allocated from this range."},
 		{Key: "SnapshotShipping/TcpPortRange", Constraint: portRanges(), Default: "12000-12999", in: ctrl,
 			Help: "TCP ports on which satellites receive snapshots"},
 		{Key: "PeerSlotsNewResource", Constraint: between(1, 31), Default: "7", in: ctrl | rscDefOrGroup,
@@ -27,7 +27,7 @@ func allocationTable() []Property {
 			in:         volDefOrGroup,
 			Help: "Name of the backing volume, instead of the name derived from the resource name and " +
 				"volume number",
-			Deprecated: "It has no effect: backing volumes are named after the resource and volume number.",
+			NoEffect: "It has no effect: backing volumes are named after the resource and volume number.",
 		},
 	}
 }

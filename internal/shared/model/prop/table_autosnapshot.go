@@ -24,11 +24,11 @@ func autoSnapshotTable() []Property {
 		{Key: "AutoSnapshot/NextAutoId", Constraint: integer(), in: ctrl | rscDefOrGroup,
 			Help: "Number of the next automatic snapshot"},
 		{Key: "CopyAllSnaps", Constraint: trueFalse(), in: ctrl | rscDefOrGroup,
-			Help:       "Whether existing snapshots are copied to new replicas",
-			Deprecated: "It has no effect: snapshots stay on the nodes that took them."},
+			Help:     "Whether existing snapshots are copied to new replicas",
+			NoEffect: "It has no effect: snapshots stay on the nodes that took them."},
 		{Key: "CopyAllSnapsOnEvacuate", Constraint: trueFalse(), Default: "true", in: ctrl | node,
-			Help:       "Whether snapshots are moved when a node is evacuated",
-			Deprecated: "It has no effect: snapshots stay on the nodes that took them."},
+			Help:     "Whether snapshots are moved when a node is evacuated",
+			NoEffect: "It has no effect: snapshots stay on the nodes that took them."},
 		{
 			Key:        "Snapshot/MaxPause",
 			Constraint: between(1, 60),
@@ -52,7 +52,7 @@ func autoSnapshotTable() []Property {
 			in:         ctrl | rscDefOrGroup,
 			Help: "Whether a restored resource gets an extra replica, " +
 				"so that balancing can move it off full nodes",
-			Deprecated: "It has no effect: a restore adds no extra replica.",
+			NoEffect: "It has no effect: a restore adds no extra replica.",
 		},
 	}
 }

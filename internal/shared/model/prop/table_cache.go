@@ -26,11 +26,11 @@ func cacheTable() []Property {
 		{Key: "Cache/Policy", Constraint: oneOf("mq", "smq", "cleaner"), Default: "smq", in: cacheClasses,
 			Help: "Cache replacement policy"},
 		{Key: "Cache/FlushTimeout", Constraint: integer(), Default: "180000", Unit: "milliseconds", in: cacheClasses,
-			Help:       "How long a suspend waits for the cache to be written back",
-			Deprecated: "It has no effect: the time for writing a cache back is not configurable."},
+			Help:     "How long a suspend waits for the cache to be written back",
+			NoEffect: "It has no effect: the time for writing a cache back is not configurable."},
 		{Key: "UpdateCacheInterval", Constraint: integer(), Default: "180", Unit: "seconds", in: ctrl,
-			Help:       "Interval at which the free space of all pools is refreshed",
-			Deprecated: "It has no effect: satellites report the free space of their pools."},
+			Help:     "Interval at which the free space of all pools is refreshed",
+			NoEffect: "It has no effect: satellites report the free space of their pools."},
 	}
 }
 

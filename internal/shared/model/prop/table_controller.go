@@ -16,8 +16,8 @@ func controllerTable() []Property {
 		{Key: "REST/disable-http-metrics", Constraint: trueFalse(), in: ctrl,
 			Help: "Whether metrics are disabled on plain HTTP while HTTPS is enabled"},
 		{Key: "REST/AutoHTTPS", Constraint: trueFalse(), in: ctrl,
-			Help:       "Whether HTTPS is enabled with a generated certificate if no certificate is configured",
-			Deprecated: "It has no effect: HTTPS is enabled unless the controller's configuration file disables it."},
+			Help:     "Whether HTTPS is enabled with a generated certificate if no certificate is configured",
+			NoEffect: "It has no effect: HTTPS is enabled unless the controller's configuration file disables it."},
 		{Key: KeyNodeToken, Constraint: trueFalse(), in: ctrl | node,
 			Help: "Whether a node gets an API token for platform drivers; outside Kubernetes, " +
 				"the default is the value of Auth/TokenAuthenticationEnabled"},
@@ -35,7 +35,7 @@ func controllerTable() []Property {
 				"authentication",
 		},
 		{Key: "SearchDomain", in: ctrl,
-			Help:       "Domain in which node names without a dot are looked up",
-			Deprecated: "It has no effect: node names are used as given."},
+			Help:     "Domain in which node names without a dot are looked up",
+			NoEffect: "It has no effect: node names are used as given."},
 	}
 }

@@ -13,7 +13,7 @@ func drbdAutoTable() []Property {
 			Constraint: oneOf("io-error", "suspend-io", "disabled"),
 			in:         ctrl | rscDefOrGroup,
 			Help:       "Former switch for automatic quorum; has no effect",
-			Deprecated: "It has no effect. Use 'DrbdOptions/Resource/quorum' and 'DrbdOptions/Resource/on-no-quorum'.",
+			NoEffect:   "It has no effect. Use 'DrbdOptions/Resource/quorum' and 'DrbdOptions/Resource/on-no-quorum'.",
 		},
 		{
 			Key:        "DrbdOptions/auto-add-quorum-tiebreaker",
