@@ -27,6 +27,10 @@ contents:
   - src: /usr/bin/holdfast
     dst: /usr/bin/linstor-gateway
     type: symlink
+  # The unit in LINSTOR's guide uses this path.
+  - src: /usr/bin/holdfast
+    dst: /usr/sbin/linstor-gateway
+    type: symlink
   - src: internal/cli/completion/bash.sh
     dst: /usr/share/bash-completion/completions/holdfast
     file_info: {mode: 0644}

@@ -32,7 +32,7 @@ func Main(version string) int {
 	prog := filepath.Base(os.Args[0])
 	commands, words := Commands(), os.Args[1:]
 	if prog == "linstor-gateway" {
-		commands, words = gateway.Protocols(), gateway.TranslateArgs(words)
+		commands, words = append(gateway.Protocols(), gateway.Server()), gateway.TranslateArgs(words)
 	}
 	app := &cli.App{
 		Prog: prog, Commands: commands, Env: environment(ctx),
