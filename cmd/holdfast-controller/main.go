@@ -108,7 +108,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		StartSpecialNode: special.Start,
 		GUIDir:           c.GUIDir,
 		MasterPassphrase: c.MasterPassphrase,
-		FetchPassphrase:  passphraseCommand(c.PassphraseCommand, passphraseTimeout),
+		FetchPassphrase:  admin.PassphraseCommand(c.PassphraseCommand),
 		RequireJoinToken: c.RequireJoinToken,
 		Settings:         c.Settings(),
 		Version:          version.Get().API(),

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,7 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
-	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 )
 
 // Server returns the command that LINSTOR Gateway's systemd unit starts. The controller serves the API, so the
@@ -39,7 +37,7 @@ func runServer(ctx context.Context, c *cli.Call) error {
 		return fmt.Errorf("cannot listen on --addr; use a free [HOST]:PORT, such as :8080: %w", err)
 	}
 	c.Printf("Redirecting requests from %s to the controller.\n", l.Addr())
-	server, l := httplimit.NewServer(l, redirectTo(api), time.Minute, slog.New(slog.NewTextHandler(c.Env.Err, nil)))
+	server := &http.Server{Handler: redirectTo(api), ReadTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("cannot serve %s: %w", l.Addr(), err)
@@ -47,7 +45,7 @@ func runServer(ctx context.Context, c *cli.Call) error {
 	return nil
 }
 
-// redirectTo sends each request to a controller that responds. The client authenticates there by itself.
+// redirectTo sends each request to a controller that responds. The client must authenticate there.
 func redirectTo(api *client.Client) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/api/v2/") {
@@ -56,7 +54,7 @@ func redirectTo(api *client.Client) http.HandlerFunc {
 		}
 		_, err := api.Controller.Version(r.Context())
 		if _, responded := errors.AsType[*client.APIError](err); err != nil && !responded {
-			http.Error(w, "No controller responds. Check 'holdfast status' on this host.", http.StatusServiceUnavailable)
+			http.Error(w, "No controller responds. Run 'holdfast status' on this host.", http.StatusServiceUnavailable)
 			return
 		}
 		to := api.Endpoint()

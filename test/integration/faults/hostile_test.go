@@ -227,7 +227,8 @@ func TestHostNameClaimedBeforeBecomingAPeer(t *testing.T) {
 					t.Errorf("the node is %s", st.State)
 				}
 				for _, node := range []string{"n1", "n2", "n3"} {
-					if st, _ := c.World().ResourceStatus.Get("data", node); st.Problem != nil || !c.World().Online(node) {
+					st, _ := c.World().ResourceStatus.Get("data", node)
+					if st.Problem != nil || !c.World().Online(node) {
 						t.Errorf("%s is offline, or has the problem %+v", node, st.Problem)
 					}
 				}

@@ -44,7 +44,8 @@ func usedThroughput(w *model.World) map[string]int64 {
 		for _, v := range r.Volumes {
 			vd, _ := d.Volume(v.Number)
 			props := desired.VolumeProps(w, d, vd, r, v)
-			used[model.Key(r.Node, v.Pool)] += bytesPerSecond(props[keyReadLimit]) + bytesPerSecond(props[keyWriteLimit])
+			limits := bytesPerSecond(props[keyReadLimit]) + bytesPerSecond(props[keyWriteLimit])
+			used[model.Key(r.Node, v.Pool)] += limits
 		}
 	}
 	return used

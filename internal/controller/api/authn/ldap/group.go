@@ -9,7 +9,7 @@ import (
 )
 
 // GroupDN returns the distinguished name of a group in the spelling that Authenticate uses. name is a DN, or the
-// common name of an entry directly below base. A common name alone identifies no group: whoever may create one
+// common name of an entry directly below base. A common name alone identifies no group: a user who may create one
 // anywhere in the directory could reuse the name.
 func GroupDN(name, base string) (string, error) {
 	if !strings.Contains(name, "=") {

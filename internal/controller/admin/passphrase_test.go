@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestPassphraseCommand(t *testing.T) {
-	got, err := passphraseCommand([]string{"/bin/sh", "-c", "echo noise >&2; echo ' a,b '"}, time.Minute)(t.Context())
+	got, err := PassphraseCommand([]string{"/bin/sh", "-c", "echo noise >&2; echo ' a,b '"})(t.Context())
 	if err != nil || got != " a,b " {
 		t.Errorf("got %q, %v", got, err)
 	}
@@ -25,7 +25,7 @@ func TestFailuresOfThePassphraseCommand(t *testing.T) {
 		if want == "did not finish" {
 			timeout = 50 * time.Millisecond
 		}
-		got, err := passphraseCommand([]string{"/bin/sh", "-c", script}, timeout)(t.Context())
+		got, err := fetchPassphrase(t.Context(), []string{"/bin/sh", "-c", script}, timeout)
 		if text := fmt.Sprint(err); got != "" || !strings.Contains(text, want) || strings.Contains(text, "hush") {
 			t.Errorf("%s: got %q, %s; want %q", script, got, text, want)
 		}

@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"context"
@@ -19,29 +19,31 @@ const (
 	maxPassphraseBytes = 4096
 )
 
-// passphraseCommand returns a function that runs the program and returns what it prints, or nil without a program.
-// The arguments and the error output may contain secrets, so errors have neither.
-func passphraseCommand(argv []string, timeout time.Duration) func(context.Context) (string, error) {
+// PassphraseCommand returns a function that runs a program and returns the master passphrase that it prints, or nil
+// if argv is empty. The arguments and the error output may contain secrets, so errors have neither.
+func PassphraseCommand(argv []string) func(context.Context) (string, error) {
 	if len(argv) == 0 {
 		return nil
 	}
-	return func(ctx context.Context) (string, error) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		output, err := readOutput(ctx, argv)
-		passphrase := config.TrimPassphrase(output)
-		switch {
-		case len(output) > maxPassphraseBytes:
-			return "", fmt.Errorf("encrypt.passphrase_command printed more than %d bytes", maxPassphraseBytes)
-		case ctx.Err() != nil:
-			return "", fmt.Errorf("encrypt.passphrase_command did not finish within %s", timeout)
-		case err != nil:
-			return "", fmt.Errorf("encrypt.passphrase_command failed: %w", err)
-		case passphrase == "":
-			return "", errors.New("encrypt.passphrase_command printed nothing")
-		}
-		return passphrase, nil
+	return func(ctx context.Context) (string, error) { return fetchPassphrase(ctx, argv, passphraseTimeout) }
+}
+
+func fetchPassphrase(ctx context.Context, argv []string, timeout time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	output, err := readOutput(ctx, argv)
+	passphrase := config.TrimPassphrase(output)
+	switch {
+	case len(output) > maxPassphraseBytes:
+		return "", fmt.Errorf("encrypt.passphrase_command printed more than %d bytes", maxPassphraseBytes)
+	case ctx.Err() != nil:
+		return "", fmt.Errorf("encrypt.passphrase_command did not finish within %s", timeout)
+	case err != nil:
+		return "", fmt.Errorf("encrypt.passphrase_command failed: %w", err)
+	case passphrase == "":
+		return "", errors.New("encrypt.passphrase_command printed nothing")
 	}
+	return passphrase, nil
 }
 
 // readOutput runs a program, and stops reading when it has printed more than maxPassphraseBytes.
