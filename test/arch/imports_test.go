@@ -81,6 +81,7 @@ func partRules() []importRule {
 		packages: []string{"internal/cli/..."},
 		allowed: []string{
 			"api/v1", "client", "internal/cli/...", shared + "capability", shared + "model/prop", platform + "spelling",
+			platform + "httplimit",
 		},
 		fix: "use package client",
 	}, {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 )
 
 // Server returns the command that LINSTOR Gateway's systemd unit starts. The controller serves the API, so the
@@ -37,7 +39,7 @@ func runServer(ctx context.Context, c *cli.Call) error {
 		return fmt.Errorf("cannot listen on --addr; use a free [HOST]:PORT, such as :8080: %w", err)
 	}
 	c.Printf("Redirecting requests from %s to the controller.\n", l.Addr())
-	server := &http.Server{Handler: redirectTo(api), ReadTimeout: 10 * time.Second}
+	server, l := httplimit.NewServer(l, redirectTo(api), time.Minute, slog.New(slog.NewTextHandler(c.Env.Err, nil)))
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("cannot serve %s: %w", l.Addr(), err)
