@@ -57,6 +57,11 @@ func (d dbCommand) restoreFromS3(ctx context.Context, c *config.Controller) erro
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	remote := link.Remote{Endpoint: u.Scheme + "://" + u.Host, Bucket: bucket, Region: os.Getenv("AWS_REGION"),
 		AccessKey: os.Getenv("AWS_ACCESS_KEY_ID"), SecretKey: os.Getenv("AWS_SECRET_ACCESS_KEY")}
+	if fetch := PassphraseCommand(c.PassphraseCommand); fetch != nil && c.MasterPassphrase == "" {
+		if c.MasterPassphrase, err = fetch(ctx); err != nil {
+			return fmt.Errorf("%w; repair it, or set MASTER_PASSPHRASE", err)
+		}
+	}
 	if remote.AccessKey == "" || remote.SecretKey == "" || c.MasterPassphrase == "" {
 		return &config.UsageError{Message: "set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and MASTER_PASSPHRASE"}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 
@@ -40,7 +41,7 @@ func fetchPassphrase(ctx context.Context, argv []string, timeout time.Duration) 
 		return "", fmt.Errorf("encrypt.passphrase_command did not finish within %s", timeout)
 	case err != nil:
 		return "", fmt.Errorf("encrypt.passphrase_command failed: %w", err)
-	case passphrase == "":
+	case strings.TrimSpace(passphrase) == "":
 		return "", errors.New("encrypt.passphrase_command printed nothing")
 	}
 	return passphrase, nil
@@ -52,15 +53,21 @@ func readOutput(ctx context.Context, argv []string) ([]byte, error) {
 	// The children of a shell would otherwise outlive it, and pile up with every attempt.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
+	var output limitedOutput
+	cmd.Stdout, cmd.WaitDelay = &output, 2*time.Second
+	err := cmd.Run()
+	if errors.Is(err, exec.ErrWaitDelay) {
+		err = nil // the program has succeeded, but has left an agent running with its output open
 	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
+	return output, err
+}
+
+type limitedOutput []byte
+
+func (o *limitedOutput) Write(p []byte) (int, error) {
+	*o = append(*o, p...)
+	if len(*o) > maxPassphraseBytes {
+		return len(p), io.ErrShortBuffer
 	}
-	defer context.AfterFunc(ctx, func() { _ = stdout.Close() })() // a daemonized child may hold the pipe open
-	output, err := io.ReadAll(io.LimitReader(stdout, maxPassphraseBytes+1))
-	_ = stdout.Close() // ends a program that is still printing
-	return output, errors.Join(err, cmd.Wait())
+	return len(p), nil
 }

@@ -8,7 +8,8 @@ import (
 )
 
 func TestPassphraseCommand(t *testing.T) {
-	got, err := PassphraseCommand([]string{"/bin/sh", "-c", "echo noise >&2; echo ' a,b '"})(t.Context())
+	const script = "echo noise >&2; echo ' a,b '; sleep 5 &" // leaves the output open, as an agent does
+	got, err := PassphraseCommand([]string{"/bin/sh", "-c", script})(t.Context())
 	if err != nil || got != " a,b " {
 		t.Errorf("got %q, %v", got, err)
 	}
@@ -17,7 +18,7 @@ func TestPassphraseCommand(t *testing.T) {
 func TestFailuresOfThePassphraseCommand(t *testing.T) {
 	for script, want := range map[string]string{
 		"echo hush; echo hush >&2; exit 3": "exit status 3",
-		"echo; : hush":                     "printed nothing",
+		"echo ' '; : hush":                 "printed nothing",
 		"yes hush":                         "more than 4096 bytes",
 		"echo hush; sleep 600 | cat":       "did not finish",
 	} {

@@ -52,8 +52,8 @@ type Controller struct {
 	LDAP             LDAP
 	// MasterPassphrase unlocks the cluster's secrets at startup.
 	MasterPassphrase string
-	// PassphraseCommand is a program with its arguments that prints the master passphrase. It is empty if
-	// MasterPassphrase is set.
+	// PassphraseCommand is a program with its arguments that prints the master passphrase. MasterPassphrase
+	// takes precedence.
 	PassphraseCommand []string
 	// SatelliteTimeout is how long an API request waits for satellites.
 	SatelliteTimeout time.Duration
@@ -132,7 +132,6 @@ func (c *Controller) validateDependencies() (problems Problems) {
 	}
 	problems = append(problems, c.validateAccess()...)
 	problems = append(problems, c.validateDatabase()...)
-	problems = append(problems, c.validatePassphrase()...)
 	if key := c.SatellitePEM.firstMissingSetting("satellites", true); c.SatellitePEM != (Certificates{}) && key != "" {
 		problems = append(problems,
 			c.problem(key, "is also required, because SSL satellite connections use certificates on both sides",
@@ -143,7 +142,8 @@ func (c *Controller) validateDependencies() (problems Problems) {
 
 // Warnings returns the settings that are valid but may not have the intended effect.
 func (c *Controller) Warnings() []Warning {
-	return slices.Concat(c.ignoredWarnings(), c.httpsWarnings, c.accessWarnings(), c.databaseWarnings())
+	return slices.Concat(c.ignoredWarnings(), c.httpsWarnings, c.accessWarnings(), c.databaseWarnings(),
+		c.passphraseWarnings())
 }
 
 // Settings returns the settings in the format of the API.

@@ -74,6 +74,7 @@ func (c *Controller) buildFields() []*field {
 			help: "Master passphrase, which unlocks the cluster's secrets at startup. The default is the systemd " +
 				"credential `" + passphraseCredential + "`."},
 		&field{key: "encrypt.passphrase_command", ptr: &c.PassphraseCommand, secret: true,
+			check: checkCommand(&c.PassphraseCommand),
 			help: "Absolute path and arguments of a program that prints the master passphrase. The leader runs " +
 				"it until it succeeds."},
 		&field{key: "controller.wait", ptr: &c.SatelliteTimeout,

@@ -34,17 +34,23 @@ func (c *Controller) readPassphraseCredential() error {
 	return c.find("encrypt.passphrase").set(TrimPassphrase(text), source)
 }
 
-func (c *Controller) validatePassphrase() Problems {
-	const key = "encrypt.passphrase_command"
-	switch {
-	case len(c.PassphraseCommand) == 0:
-		return nil
-	case c.MasterPassphrase != "":
-		other := c.find("encrypt.passphrase").source
-		return Problems{c.problem(key, "conflicts with the passphrase from "+other, "remove one of them")}
-	case !filepath.IsAbs(c.PassphraseCommand[0]) || strings.ContainsAny(c.PassphraseCommand[0], " \t"):
-		return Problems{c.problem(key, "does not start with the absolute path of a program",
-			`make each argument an element, as in ["/bin/sh", "-c", "clevis decrypt </etc/linstor/passphrase.jwe"]`)}
+func checkCommand(argv *[]string) func() (string, string) {
+	return func() (string, string) {
+		if len(*argv) > 0 && (!filepath.IsAbs((*argv)[0]) || strings.ContainsAny((*argv)[0], " \t")) {
+			return "does not start with the absolute path of a program",
+				`make each argument an element, as in ["/bin/sh", "-c", "clevis decrypt </etc/linstor/passphrase.jwe"]`
+		}
+		return "", ""
 	}
-	return nil
+}
+
+// passphraseWarnings reports a command that is overridden. That is no error, because a restore may need a former
+// passphrase from the environment.
+func (c *Controller) passphraseWarnings() []Warning {
+	if len(c.PassphraseCommand) == 0 || c.MasterPassphrase == "" {
+		return nil
+	}
+	const key = "encrypt.passphrase_command"
+	return []Warning{{Source: c.find(key).source, Key: key,
+		Reason: "is not run, because the passphrase is set in " + c.find("encrypt.passphrase").source}}
 }

@@ -47,7 +47,6 @@ func TestInvalidSourcesOfThePassphrase(t *testing.T) {
 	for want, in := range map[string]Input{
 		"is empty":                          withCredential("", "\n"),
 		"cannot be read":                    withCredential("", "denied"),
-		"passphrase from systemd":           withCredential(command+"['/bin/get']", "hush"),
 		"absolute path":                     input(controllerFile, command+"['echo', 'hush']", nil),
 		"make each argument an element, as": input(controllerFile, command+"['/bin/echo hush']", nil),
 		"use a list of strings":             input(controllerFile, command+"'/bin/echo hush'", nil),
@@ -56,5 +55,14 @@ func TestInvalidSourcesOfThePassphrase(t *testing.T) {
 		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "hush") {
 			t.Errorf("got %s, want %q", text, want)
 		}
+	}
+}
+
+func TestPassphraseOverridesTheCommand(t *testing.T) {
+	c, err := LoadController(input(controllerFile, "encrypt.passphrase_command = ['/bin/get']",
+		map[string]string{"MASTER_PASSPHRASE": "former"}))
+	const want = "is not run, because the passphrase is set in environment MASTER_PASSPHRASE"
+	if err != nil || c.MasterPassphrase != "former" || !strings.Contains(fmt.Sprint(c.Warnings()), want) {
+		t.Errorf("got %q, %v, warnings %v", c.MasterPassphrase, err, c.Warnings())
 	}
 }

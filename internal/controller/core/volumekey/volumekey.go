@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -52,6 +53,9 @@ func CheckPassphrase(field, passphrase string) error {
 			Fix("Use at most %d bytes.", maxPassphraseBytes)
 	case strings.ContainsAny(passphrase, "\n\r\x00"):
 		return invalid.Because("field '%s' contains a line break or a zero byte", field).Fix("Use one line of text.")
+	case !utf8.ValidString(passphrase):
+		// It could never be entered or changed through the API, whose JSON carries only UTF-8.
+		return invalid.Because("field '%s' is not UTF-8 text", field).Fix("Encode a binary key, as with base64.")
 	case strings.HasPrefix(passphrase, link.RandomPassphrasePrefix):
 		return invalid.Because("field '%s' starts with '%s', which is reserved for generated passphrases", field,
 			link.RandomPassphrasePrefix).Fix("Choose another passphrase.")

@@ -105,7 +105,8 @@ func modifyPassphrase(tx *model.Tx, _ *route.Request, in *v1.PassPhraseCreate) (
 	if err := activateKey(tx, k, in.NewPassphrase); err != nil {
 		return nil, err
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The master passphrase was changed."}}, nil
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The master passphrase was changed.",
+		Details: "If the controllers unlock automatically, update their source before the next restart."}}, nil
 }
 
 func enterPassphrase(tx *model.Tx, _ *route.Request, in *string) ([]v1.ApiCallRc, error) {
@@ -155,7 +156,7 @@ func unlock(w *model.World, source, passphrase string) (masterkey.Key, error) {
 // master passphrase exists yet. A wrong passphrase returns an error and leaves the master key locked.
 func ApplyConfiguredPassphrase(tx *model.Tx, passphrase string) error {
 	if tx.WrappedKey() == nil {
-		if err := volumekey.CheckPassphrase("the configured passphrase", passphrase); err != nil {
+		if err := volumekey.CheckPassphrase("encrypt.passphrase", passphrase); err != nil {
 			return err
 		}
 		return createMasterKey(tx, passphrase)

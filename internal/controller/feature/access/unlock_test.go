@@ -69,6 +69,8 @@ func TestPassphraseEnteredByHandEndsTheAttempts(t *testing.T) {
 		defer c.Close()
 		restartWith(c, k)
 		awaitLockedAlert(t, c, v1.AlertWarning, "the key server is down")
+		k.passphrase.Store(new("\xff\xfe"))
+		awaitLockedAlert(t, c, v1.AlertWarning, "not UTF-8")
 		if got := keyStatus(c); got != "unset" {
 			t.Errorf("the passphrase is %s", got)
 		}
