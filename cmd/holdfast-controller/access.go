@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 
@@ -23,7 +22,7 @@ func authConfig(c *config.Controller) (authn.Config, error) {
 		out.Hosts = append(out.Hosts, host)
 	}
 	for _, r := range c.Access.Roles {
-		g, err := parseGrant(r, c.LDAP)
+		g, err := parseGrant(r, groupBase(c), c.LDAP.Enabled)
 		if err != nil {
 			return out, err
 		}
@@ -41,16 +40,30 @@ func authConfig(c *config.Controller) (authn.Config, error) {
 }
 
 // parseGrant parses an entry of access.roles, and expands the name of its LDAP group.
-func parseGrant(entry string, directory config.LDAP) (authz.Grant, error) {
+func parseGrant(entry, base string, usesLDAP bool) (authz.Grant, error) {
 	g, err := authz.ParseGrant(entry)
 	group, isGroup := g.LDAPGroup()
-	if err != nil || !isGroup || !directory.Enabled {
+	if err != nil || !isGroup || !usesLDAP {
 		return g, err
 	}
-	dn, err := ldap.GroupDN(group, cmp.Or(directory.GroupBase, directory.SearchBase))
+	dn, err := ldap.GroupDN(group, base)
 	if err != nil {
 		return g, fmt.Errorf("roles: %q: %w", entry, err)
 	}
 	g.Name = "@" + dn
 	return g, nil
+}
+
+// groupBase returns the parent of the groups that have only a name, or "" if it is unknown. The search base is only a
+// guess, so it does not apply if the members of a group that is missed would get more than the role reader.
+func groupBase(c *config.Controller) string {
+	if c.LDAP.GroupBase != "" {
+		return c.LDAP.GroupBase
+	}
+	for _, entry := range c.Access.Roles {
+		if g, err := authz.ParseGrant(entry); err == nil && g.Name == "*" && g.Role != authz.Reader {
+			return ""
+		}
+	}
+	return c.LDAP.SearchBase
 }

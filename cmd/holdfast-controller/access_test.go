@@ -44,8 +44,19 @@ func TestAmbiguousGroupIsRefused(t *testing.T) {
 		"@cn=staff,dc=example": "role",
 		"@=reader":             "NAME=ROLE",
 	} {
-		if _, err := parseGrant(entry, config.LDAP{Enabled: true}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseGrant(entry, "", true); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", entry, err, want)
+		}
+	}
+}
+
+func TestSearchBaseIsNoGuessForARestrictingGroup(t *testing.T) {
+	c := config.DefaultController()
+	c.LDAP = config.LDAP{Enabled: true, SearchBase: "dc=example"}
+	for others, isRefused := range map[string]bool{"*=administrator": true, "*=reader": false} {
+		c.Access.Roles = []string{"@staff=operator:web", others}
+		if _, err := authConfig(c); (err != nil) != isRefused {
+			t.Errorf("with %s: got %v", others, err)
 		}
 	}
 }

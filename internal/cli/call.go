@@ -138,6 +138,9 @@ func (c *Call) connect() (*client.Client, error) {
 	if cfg.TLS, err = c.tlsConfig(); err != nil {
 		return nil, err
 	}
+	if c.Globals.User != "" && c.Globals.CAFile == "" && !c.Globals.AllowInsecureAuth {
+		c.Warnf("Without --cafile, any host that poses as the controller can receive your password.")
+	}
 	if c.Globals.User != "" && c.Globals.Password == "" {
 		if cfg.Password, err = c.PromptSecret("--password", "Password: "); err != nil {
 			return nil, err

@@ -14,11 +14,12 @@ var ErrInvalidCredentials = errors.New("invalid user name or password")
 
 func directoryError(err error) error {
 	if errors.Is(err, ErrInvalidCredentials) {
-		return authz.Unauthenticated(ErrInvalidCredentials.Error())
+		return authz.Unauthenticated(ErrInvalidCredentials.Error()).
+			Fix("Try again. If both are right, the user may not match ldap.search_filter; ask an administrator.")
 	}
 	return apierror.New(v1.FailAccessDeniedCommand, "Cannot verify your credentials.").
 		Because("the LDAP server returned an error: %v", err).
 		Fix("Try again, and check the [ldap] section of the controller's linstor.toml. " +
-			"Tokens work without the LDAP server.").
+			"Its host must trust the LDAP server's CA. Tokens work without the LDAP server.").
 		WithStatus(http.StatusServiceUnavailable).Wrap(err)
 }
