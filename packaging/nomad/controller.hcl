@@ -1,6 +1,7 @@
 # Runs the controller in Nomad. Its database is stored in a directory on one host. With several hosts,
 # use an external database; see docs/operations/databases.md. The Nomad agent requires:
-#   host_volume "linstor-db" { path = "/var/lib/linstor" }
+#   host_volume "linstor-db"    { path = "/var/lib/linstor" }
+#   host_volume "linstor-token" { path = "/var/lib/holdfast-controller" }
 job "linstor-controller" {
   datacenters = ["dc1"]
   type        = "service"
@@ -30,6 +31,12 @@ job "linstor-controller" {
       source = "linstor-db"
     }
 
+    # Holds root's API token, which the holdfast command on that host uses.
+    volume "linstor-token" {
+      type   = "host"
+      source = "linstor-token"
+    }
+
     task "controller" {
       driver = "docker"
       config {
@@ -40,6 +47,10 @@ job "linstor-controller" {
       volume_mount {
         volume      = "linstor-db"
         destination = "/var/lib/linstor"
+      }
+      volume_mount {
+        volume      = "linstor-token"
+        destination = "/var/lib/holdfast-controller"
       }
       resources {
         cpu    = 200

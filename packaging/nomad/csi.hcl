@@ -1,4 +1,5 @@
 # Runs the CSI driver on every host. The cluster's node names must match the host names.
+# The item "token" of the Nomad variable nomad/jobs/linstor-csi must hold a token with the role provisioner.
 job "linstor-csi" {
   datacenters = ["dc1"]
   type        = "system"
@@ -18,6 +19,7 @@ job "linstor-csi" {
           "--csi-endpoint=unix:///csi/csi.sock",
           "--node=${attr.unique.hostname}",
           "--linstor-endpoint=${CONTROLLER}",
+          "--bearer-token=${NOMAD_SECRETS_DIR}/token",
         ]
       }
       template {
@@ -26,6 +28,14 @@ job "linstor-csi" {
 EOF
         destination = "local/controller.env"
         env         = true
+      }
+      template {
+        data                 = <<EOF
+{{ with nomadVar "nomad/jobs/linstor-csi" }}{{ .token }}{{ end }}
+EOF
+        destination          = "secrets/token"
+        perms                = "0600"
+        error_on_missing_key = true
       }
       csi_plugin {
         id        = "linstor.csi.linbit.com"
