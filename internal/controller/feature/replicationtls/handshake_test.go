@@ -3,12 +3,14 @@ package replicationtls_test
 import (
 	"bytes"
 	"context"
+	"strings"
 	"testing"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -94,22 +96,27 @@ func TestLostNodeIsNoLongerTrusted(t *testing.T) {
 
 type renamedHost struct {
 	link.Peer
-	uname string
+	uname     string
+	hidesDRBD bool
 }
 
 func (p renamedHost) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
 	w, err := p.Peer.Hello(ctx, h)
 	w.Uname = p.uname
+	if p.hidesDRBD {
+		w.Layers = nil
+	}
 	return w, err
 }
 
 func TestNoCertificateForAnotherHost(t *testing.T) {
-	for _, uname := range []string{"n1", "N1", "n1.", "*"} {
+	for _, claim := range []renamedHost{{uname: "n1"}, {uname: "N1"}, {uname: "n1."}, {uname: "*"},
+		{uname: "n1", hidesDRBD: true}, {uname: "N1", hidesDRBD: true}} {
 		run(t, 4, "three", func(t *testing.T, f *fixture) {
 			f.setTLS("yes")
 			f.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
 				if n.Name == "n4" {
-					return renamedHost{p, uname}
+					return renamedHost{p, claim.uname, claim.hidesDRBD}
 				}
 				return p
 			}
@@ -117,7 +124,14 @@ func TestNoCertificateForAnotherHost(t *testing.T) {
 				f.StopController()
 				f.StartController()
 				settle()
-				if n, _ := f.World().Nodes.Get("n4"); n.Certificate != nil {
+				// The name of another node gets it quarantined, which leaves its own certificate unchanged.
+				n, _ := f.World().Nodes.Get("n4")
+				st, _ := f.World().NodeStatus.Get("n4")
+				isQuarantined := st.State == model.ConnQuarantined
+				if isQuarantined != (strings.EqualFold(claim.uname, "n1") && !claim.hidesDRBD) {
+					t.Errorf("as %+v, n4 is %s", claim, st.State)
+				}
+				if n.Certificate != nil && (!isQuarantined || n.Certificate.Host != "n4") {
 					t.Errorf("n4 has a certificate for %q", n.Certificate.Host)
 				}
 			}
