@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -56,10 +57,15 @@ func readOutput(ctx context.Context, argv []string) ([]byte, error) {
 	var output limitedOutput
 	cmd.Stdout, cmd.WaitDelay = &output, 2*time.Second
 	err := cmd.Run()
-	if errors.Is(err, exec.ErrWaitDelay) {
-		err = nil // the program has succeeded, but has left an agent running with its output open
+	if !errors.Is(err, exec.ErrWaitDelay) {
+		return output, err
 	}
-	return output, err
+	// The program has succeeded, but has left a process with its output open. That may be an agent, or a job that
+	// has printed only a part of the passphrase.
+	if !bytes.HasSuffix(output, []byte("\n")) {
+		return nil, errors.New("it left a process running, and its output does not end with a newline")
+	}
+	return output, nil
 }
 
 type limitedOutput []byte

@@ -19,6 +19,7 @@ func TestFailuresOfThePassphraseCommand(t *testing.T) {
 	for script, want := range map[string]string{
 		"echo hush; echo hush >&2; exit 3": "exit status 3",
 		"echo ' '; : hush":                 "printed nothing",
+		"printf hush; sleep 5 &":           "does not end with a newline",
 		"yes hush":                         "more than 4096 bytes",
 		"echo hush; sleep 600 | cat":       "did not finish",
 	} {
