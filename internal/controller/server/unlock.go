@@ -9,67 +9,94 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/access"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
+	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // unlock enters the master passphrase from the configuration. A failure is not fatal: everything except encrypted
 // volumes works. For the same reason, the API does not wait for a key server.
 func (c *Controller) unlock(ctx context.Context, g *errgroup.Group) {
-	switch {
-	case c.cfg.MasterPassphrase != "":
-		c.recordUnlock(ctx, c.enterPassphrase(ctx, c.cfg.MasterPassphrase))
-	case c.cfg.FetchPassphrase != nil:
-		g.Go(func() error { c.fetchUntilUnlocked(ctx); return nil })
+	fetch := c.cfg.FetchPassphrase
+	if c.cfg.MasterPassphrase != "" {
+		fetch = func(context.Context) (string, error) { return c.cfg.MasterPassphrase, nil }
+		c.recordUnlock(ctx, c.trySource(ctx, fetch))
+	}
+	if fetch != nil {
+		g.Go(func() error { c.watchSource(ctx, fetch); return nil })
 	}
 }
 
-// fetchUntilUnlocked also ends when a user enters the passphrase. After a power failure, the key server may well
-// start later than the controller.
-func (c *Controller) fetchUntilUnlocked(ctx context.Context) {
-	for failures := 1; ctx.Err() == nil && !isUnlocked(c.eng.World()); failures++ {
-		passphrase, err := c.cfg.FetchPassphrase(ctx)
-		if err == nil {
-			err = c.enterPassphrase(ctx, passphrase)
-		}
+// watchSource tries the source until it works, since a key server may start later than the controller. It tries
+// again whenever the passphrase changes, so that an outdated source is reported before the next restart needs it.
+func (c *Controller) watchSource(ctx context.Context, fetch func(context.Context) (string, error)) {
+	isFixed := c.cfg.MasterPassphrase != ""
+	tried, failures := wrappedKey(c.eng.World()), 0
+	hasChanged := func(w *model.World) bool { return wrappedKey(w) != tried }
+	if isFixed {
+		_ = c.eng.Await(ctx, hasChanged) // unlock has made the first attempt; the loop checks ctx
+	}
+	for ctx.Err() == nil {
+		tried = wrappedKey(c.eng.World())
+		err := c.trySource(ctx, fetch)
 		c.recordUnlock(ctx, err)
+		if err == nil || isFixed {
+			failures = 0
+			_ = c.eng.Await(ctx, hasChanged) // the loop checks ctx
+			continue
+		}
+		failures++
 		pause, cancel := context.WithTimeout(ctx, workqueue.Backoff(failures))
-		_ = c.eng.Await(pause, isUnlocked) // the loop checks both outcomes
+		_ = c.eng.Await(pause, hasChanged) // either outcome calls for another attempt
 		cancel()
 	}
 }
 
-func isUnlocked(w *model.World) bool {
-	_, unlocked := w.MasterKey()
-	return unlocked
+func wrappedKey(w *model.World) masterkey.Record {
+	if r := w.WrappedKey(); r != nil {
+		return *r
+	}
+	return masterkey.Record{}
 }
 
-func (c *Controller) enterPassphrase(ctx context.Context, passphrase string) error {
-	_, err := c.eng.Do(ctx, "configured passphrase", func(tx *model.Tx) error {
-		return access.ApplyConfiguredPassphrase(tx, passphrase)
-	})
+// trySource enters the source's passphrase, or only checks it if the master key is unlocked.
+func (c *Controller) trySource(ctx context.Context, fetch func(context.Context) (string, error)) error {
+	passphrase, err := fetch(ctx)
+	if err != nil {
+		return err
+	}
+	w := c.eng.World()
+	if _, unlocked := w.MasterKey(); unlocked {
+		err = access.CheckConfiguredPassphrase(w, passphrase)
+	} else {
+		err = c.enterPassphrase(ctx, passphrase)
+	}
 	if refusal, ok := errors.AsType[*apierror.Error](err); ok && refusal.Cause != "" {
 		return errors.New(refusal.Cause)
 	}
 	return err
 }
 
-// recordUnlock logs the outcome of an attempt, unless it repeats the previous failure, and stores it for the alert.
+func (c *Controller) enterPassphrase(ctx context.Context, passphrase string) error {
+	_, err := c.eng.Do(ctx, "configured passphrase", func(tx *model.Tx) error {
+		return access.ApplyConfiguredPassphrase(tx, passphrase)
+	})
+	if err == nil {
+		c.cfg.Log.Info("entered the configured master passphrase")
+	}
+	return err
+}
+
+// recordUnlock stores the outcome of an attempt for the alert, and logs a new failure.
 func (c *Controller) recordUnlock(ctx context.Context, failure error) {
 	reason := ""
-	switch {
-	case ctx.Err() != nil:
-		return
-	case failure == nil:
-		c.cfg.Log.Info("entered the configured master passphrase")
-	default:
+	if failure != nil {
 		reason = failure.Error()
 	}
-	if reason == c.eng.World().ControllerStatus().UnlockError {
+	if ctx.Err() != nil || reason == c.eng.World().ControllerStatus().UnlockError {
 		return
 	}
 	if failure != nil {
-		c.cfg.Log.Error("the configured master passphrase was not entered; encrypted volumes stay locked",
-			"err", failure)
+		c.cfg.Log.Error("the configured master passphrase does not unlock encrypted volumes", "err", failure)
 	}
 	_, err := c.eng.Do(ctx, "configured passphrase", func(tx *model.Tx) error {
 		tx.SetUnlockError(reason)

@@ -21,6 +21,7 @@ func alerts() health.Checks {
 
 func checkLockedVolumes(f *health.Collector) {
 	if _, unlocked := f.World.MasterKey(); unlocked {
+		checkPassphraseSource(f)
 		return
 	}
 	severity, message := lockedImpact(f.World)
@@ -40,6 +41,25 @@ func checkLockedVolumes(f *health.Collector) {
 	f.Add("locked", "", func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertLocked, Severity: severity, Message: message, Cause: cause,
 			Correction: correction, Command: command}
+	})
+}
+
+// checkPassphraseSource reports an automatic unlock that fails while nothing is locked yet.
+func checkPassphraseSource(f *health.Collector) {
+	failure := f.World.ControllerStatus().UnlockError
+	if failure == "" {
+		return
+	}
+	f.Add("passphrase source", "", func() v1.Alert {
+		return v1.Alert{
+			Kind:     v1.AlertLocked,
+			Severity: v1.AlertWarning,
+			Message:  "The automatic unlock fails, so encrypted volumes would be locked after a restart.",
+			Cause:    failure,
+			Correction: "Update or repair the source of the passphrase on every controller. " +
+				"Unless it is a command, restart them afterward.",
+			Command: "journalctl -u holdfast-controller",
+		}
 	})
 }
 

@@ -161,5 +161,14 @@ func ApplyConfiguredPassphrase(tx *model.Tx, passphrase string) error {
 		}
 		return createMasterKey(tx, passphrase)
 	}
-	return acceptPassphrase(tx, "the configured passphrase", passphrase)
+	return acceptPassphrase(tx, configuredSource, passphrase)
+}
+
+const configuredSource = "the configured passphrase"
+
+// CheckConfiguredPassphrase returns an error unless the passphrase would unlock the stored master key, which must
+// exist.
+func CheckConfiguredPassphrase(w *model.World, passphrase string) error {
+	_, err := unlock(w, configuredSource, passphrase)
+	return err
 }

@@ -63,7 +63,7 @@ func TestUnlockWaitsForTheKeyServer(t *testing.T) {
 	})
 }
 
-func TestPassphraseEnteredByHandEndsTheAttempts(t *testing.T) {
+func TestSourceIsCheckedAgainstAPassphraseSetByHand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, k := clustertest.WithoutDRBD(t), &keyServer{}
 		defer c.Close()
@@ -75,11 +75,41 @@ func TestPassphraseEnteredByHandEndsTheAttempts(t *testing.T) {
 			t.Errorf("the passphrase is %s", got)
 		}
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-		synctest.Wait()
+		k.passphrase.Store(new("other"))
+		awaitLockedAlert(t, c, v1.AlertWarning, "does not match")
+		k.passphrase.Store(new("hush"))
+		clustertest.Await(t, "the alert has ended", func() bool { return len(c.AlertsOfKind(v1.AlertLocked)) == 0 })
 		before := k.requests.Load()
 		time.Sleep(10 * time.Minute) // simulated time
-		if alerts := c.AlertsOfKind(v1.AlertLocked); len(alerts) > 0 || k.requests.Load() != before {
-			t.Errorf("%d further attempts; alerts: %+v", k.requests.Load()-before, alerts)
+		if further := k.requests.Load() - before; further > 0 {
+			t.Errorf("%d further attempts", further)
 		}
 	})
+}
+
+func TestOutdatedSourceIsReportedBeforeARestart(t *testing.T) {
+	k := &keyServer{}
+	k.passphrase.Store(new("hush"))
+	for name, configure := range map[string]func(*server.Config){
+		"command": func(cfg *server.Config) { cfg.FetchPassphrase = k.fetch },
+		"setting": func(cfg *server.Config) { cfg.MasterPassphrase = "hush" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.WithEncryptedPair(t)
+				defer c.Close()
+				c.StopController()
+				c.Configure = configure
+				c.StartController()
+				clustertest.Await(t, "the key is unlocked", func() bool { return keyStatus(c) == "unlocked" })
+				const path = "/v1/encryption/passphrase"
+				c.Must("PUT", path, v1.PassPhraseCreate{OldPassphrase: "hush", NewPassphrase: "new"})
+				awaitLockedAlert(t, c, v1.AlertWarning, "does not match")
+				c.Must("PUT", path, v1.PassPhraseCreate{OldPassphrase: "new", NewPassphrase: "hush"})
+				clustertest.Await(t, "the alert has ended", func() bool {
+					return len(c.AlertsOfKind(v1.AlertLocked)) == 0
+				})
+			})
+		})
+	}
 }
