@@ -2,7 +2,6 @@ package satlink
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -51,10 +50,10 @@ func issueReplication(w *model.World, n *model.Node, welcome wire.Welcome) (*mod
 	if len(welcome.ReplicationKey) > maxPublicKeyBytes {
 		return nil, fmt.Errorf("its public key has %d bytes", len(welcome.ReplicationKey))
 	}
+	// This is stricter than checkUname, because the peers trust a certificate even if its node has no DRBD.
 	for other := range w.Nodes.All {
-		hasName := strings.EqualFold(cmp.Or(other.Props[KeyUname], other.Name), welcome.Uname)
 		hasCertificate := other.Certificate != nil && strings.EqualFold(other.Certificate.Host, welcome.Uname)
-		if other != n && (hasName || hasCertificate) {
+		if other != n && (other.HasHostName(welcome.Uname) || hasCertificate) {
 			return nil, fmt.Errorf("node '%s' has the same host name", other.Name)
 		}
 	}

@@ -1,13 +1,13 @@
 package satlink
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"unicode"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -49,8 +49,7 @@ func checkWelcome(w *model.World, node string, in *wire.Welcome) error {
 }
 
 // checkUname checks a host name. It becomes part of the DRBD configuration of the node's peers, which could no
-// longer change their replicas if it were malformed or the name of another peer. Any two nodes with DRBD can become
-// peers, so the name must be unique among them. Satellites without DRBD may share a host.
+// longer change their replicas if it were malformed or the name of another peer.
 func checkUname(w *model.World, node string, in *wire.Welcome) error {
 	if !isIdentifier(in.Uname) || strings.ContainsAny(in.Uname, `"\`) {
 		return violationf("its host name %.80q is invalid", in.Uname)
@@ -59,34 +58,16 @@ func checkUname(w *model.World, node string, in *wire.Welcome) error {
 	if !ok || in.Uname == "" {
 		return nil
 	}
-	hasReplicas := hasDRBDReplica(w, node)
-	isEstablished := hasReplicas && n.Props[KeyUname] == in.Uname
+	hasReplicas := replica.HasDRBDReplica(w, node)
+	isEstablished := hasReplicas && n.Props[model.KeyHostName] == in.Uname
 	if isEstablished || (!hasReplicas && !slices.Contains(in.Layers, v1.LayerTypeDrbd)) {
 		return nil
 	}
-	for other := range w.Nodes.All {
-		hasName := strings.EqualFold(cmp.Or(other.Props[KeyUname], other.Name), in.Uname)
-		if other != n && hasName && usesDRBD(w, other.Name) {
-			return violationf("it has the host name '%s' of node '%s', and DRBD could not tell them apart",
-				in.Uname, other.Name)
-		}
+	if owner := replica.HostNameOwner(w, n, in.Uname); owner != nil {
+		return violationf("it has the host name '%s' of node '%s', and DRBD could not tell them apart",
+			in.Uname, owner.Name)
 	}
 	return nil
-}
-
-// usesDRBD reports whether a node has a DRBD replica or could be given one.
-func usesDRBD(w *model.World, node string) bool {
-	st, ok := w.NodeStatus.Get(node)
-	return (ok && st.Host != nil && st.Host.LayerSet[v1.LayerTypeDrbd]) || hasDRBDReplica(w, node)
-}
-
-func hasDRBDReplica(w *model.World, node string) bool {
-	for r := range w.ResourcesOn(node) {
-		if r.DRBD != nil {
-			return true
-		}
-	}
-	return false
 }
 
 // isIdentifier reports whether a reported text may be stored in the database and sent to other nodes.

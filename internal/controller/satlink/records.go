@@ -39,7 +39,7 @@ func (s *session) checkMerged(ctx context.Context, w wire.Welcome) error {
 		return nil
 	}
 	seen, isSigned := parseStamp(world.ClusterCA(), w.Stamp)
-	isNew := n.Props[KeyUname] == "" && n.RecoveredFrom == ""
+	isNew := n.Props[model.KeyHostName] == "" && n.RecoveredFrom == ""
 	joinedAfterBackup := isNew && isSigned && seen.lineage < world.Lineage()
 	awaits := (n.AwaitsRecovery || joinedAfterBackup) && w.RecordCluster == s.m.cfg.Cluster
 	if awaits != n.AwaitsRecovery {

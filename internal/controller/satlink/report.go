@@ -20,9 +20,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// KeyUname is the node property that holds the host name.
-const KeyUname = "NodeUname"
-
 func hostInfo(w wire.Welcome) *model.HostInfo {
 	h := &model.HostInfo{
 		Session:              w.Session,
@@ -96,7 +93,7 @@ func (s *session) setState(ctx context.Context, c connStatus, host *model.HostIn
 			}
 		}
 		tx.SetNodeStatus(&next)
-		if host != nil && host.Uname != "" && n.Props[KeyUname] != host.Uname {
+		if host != nil && host.Uname != "" && n.Props[model.KeyHostName] != host.Uname {
 			setUname(tx, n, host.Uname)
 		}
 		return nil
@@ -152,9 +149,9 @@ func invalidateReports(tx *model.Tx, node string) {
 
 func setUname(tx *model.Tx, n *model.Node, uname string) {
 	next := *n
-	next.Props = map[string]string{KeyUname: uname}
+	next.Props = map[string]string{model.KeyHostName: uname}
 	for k, v := range n.Props {
-		if k != KeyUname {
+		if k != model.KeyHostName {
 			next.Props[k] = v
 		}
 	}

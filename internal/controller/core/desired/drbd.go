@@ -18,7 +18,6 @@ import (
 
 // Property keys that are used in the DRBD part of an instruction.
 const (
-	keyUname     = "NodeUname"
 	keyCurrentGI = "DrbdCurrentGi"
 	keySkipDisk  = "DrbdOptions/SkipDisk"
 
@@ -206,10 +205,7 @@ func (s *scope) nodeEntry(m *replica, diskless bool) link.DRBDNode {
 		return n
 	}
 	n.Name = m.node.Name
-	n.Uname = m.node.Name
-	if u := m.node.Props[keyUname]; u != "" {
-		n.Uname = u
-	}
+	n.Uname = m.node.HostName()
 	n.Address, n.OutsideAddress = m.address()
 	return n
 }

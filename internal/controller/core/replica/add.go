@@ -62,6 +62,9 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 		!in.ServiceProvidesLayers {
 		return nil, err
 	}
+	if err := checkHostName(tx.World, n, in.Stack); err != nil {
+		return nil, err
+	}
 	r := &model.Resource{Definition: d.Name, Node: n.Name, UUID: tx.NewUUID(), Props: in.Props, Stack: in.Stack,
 		Diskless: in.Diskless, Inactive: in.Inactive, EBSInitiator: in.EBSInitiator}
 	for _, vd := range d.Volumes {

@@ -140,7 +140,7 @@ func (m *merge) addAnswer(a Answer) {
 	}
 	next := *n
 	next.AwaitsRecovery = false
-	if n.Props[keyUname] == "" { // it has joined after the database was backed up
+	if n.Props[model.KeyHostName] == "" { // it has joined after the database was backed up
 		next.RecoveredFrom = cmp.Or(n.RecoveredFrom, records.Cluster)
 	}
 	if records.Cluster != m.tx.Props()[keyClusterID] {

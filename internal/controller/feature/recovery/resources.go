@@ -17,9 +17,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// keyUname is the node property that holds the host name.
-const keyUname = "NodeUname"
-
 func (m *merge) restoreResources() {
 	all := ballots[*resource]{}
 	for _, w := range m.witnesses {
@@ -177,9 +174,9 @@ func (m *merge) restoreUnames(resource string, holders []string) {
 		for _, peer := range w.drbd[resource].Nodes {
 			n, _ := m.tx.Nodes.Get(peer.Name)
 			_, isMember := m.tx.Resources.Get(resource, peer.Name)
-			if isMember && n.Props[keyUname] == "" && name.CheckNode(peer.Uname) == nil {
+			if isMember && n.Props[model.KeyHostName] == "" && name.CheckNode(peer.Uname) == nil {
 				next := *n
-				next.Props = withDefaults(map[string]string{keyUname: peer.Uname}, n.Props)
+				next.Props = withDefaults(map[string]string{model.KeyHostName: peer.Uname}, n.Props)
 				m.tx.PutNode(&next)
 			}
 		}

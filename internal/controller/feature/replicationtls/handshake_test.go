@@ -141,6 +141,26 @@ func TestNoCertificateForAnotherHost(t *testing.T) {
 	}
 }
 
+func TestNoReplicaForANodeThatHidDRBDToClaimAHostName(t *testing.T) {
+	run(t, 4, "three", func(_ *testing.T, f *fixture) {
+		f.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
+			if n.Name == "n4" {
+				return renamedHost{p, "n1", true}
+			}
+			return p
+		}
+		f.StopController()
+		f.StartController()
+		settle()
+		f.Node("n4").Stop()
+		f.StopController()
+		f.StartController() // which does not know the layers of n4
+		settle()
+		f.ExpectRejected("POST", dataPath+"/resources/n4", v1.ResourceCreate{Resource: &v1.Resource{
+			NodeName: "n4", Flags: []string{"DRBD_DISKLESS"}}}, "host name 'n1' of node 'n1'")
+	})
+}
+
 func TestOwnDaemons(t *testing.T) {
 	run(t, 3, "three", func(_ *testing.T, f *fixture) {
 		f.Node("n1").DRBD.SetTLSDaemon(simhost.TLSDaemonExternal)
