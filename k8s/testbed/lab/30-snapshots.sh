@@ -1,4 +1,7 @@
 # shellcheck shell=bash
+# Three emulated nodes on two cores can need more than the default of 10 seconds for a snapshot.
+linstor controller set-property Snapshot/MaxPause 60 >/dev/null
+
 # Snapshots of a volume under load, in the cluster and in an S3 bucket behind HTTPS.
 k apply -f - >/dev/null <<<'{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshotClass, metadata: {name: local},
   driver: linstor.csi.linbit.com, deletionPolicy: Delete}'

@@ -39,3 +39,4 @@ done
 until_ok in_sync n4 "$(volume_of data-jenkins-0)" 3
 await linstorcluster/linbit-sds --for=condition=Available
 for name in "${names[@]}"; do progresses "$name"; done
+stop_writers zonal

@@ -9,4 +9,5 @@ until_ok k get storageclass linstor-data-r{1,2,3}
 writer tagged linstor-data-r2
 progresses tagged
 until_ok in_sync "$(node_of tagged-0)" "$(volume_of data-tagged-0)" 2
+stop_writers tagged
 step "tagged volume groups became a pool and three classes, and a pod writes to the pool"

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Ten encrypted incremental backups of an encrypted volume under load, of which the last three are kept.
+stop_writers jenkins later
 volume=$(volume_of data-vault-0)
 for i in $(seq 10); do
   progresses vault

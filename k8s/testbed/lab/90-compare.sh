@@ -1,12 +1,13 @@
 # shellcheck shell=bash
 # Every writer verifies its records, and the replicas are compared on the disks.
 for name in $(k get statefulsets -o jsonpath='{.items[*].metadata.name}'); do
+  stop_writers "$name"
   synced=$(acknowledged "$name")
-  k delete pod "$name-0" >/dev/null
+  k scale statefulset "$name" --replicas 1 >/dev/null
   has_records "$name-0" "$synced"
+  stop_writers "$name"
 done
 volume=$(volume_of data-jenkins-0)
-k scale statefulset --all --replicas 0 >/dev/null
 until_ok shows 'No resources' k get volumeattachments
 sums=$(for n in n2 n3 n4; do vm $n "dd if=/dev/drbdpool/${volume}_00000 bs=1M count=160 iflag=direct status=none | md5sum"; done)
 [ "$(sort -u <<<"$sums" | wc -l)" = 1 ] || fail "the replicas differ: $sums"

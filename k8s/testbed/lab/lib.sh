@@ -34,6 +34,13 @@ spec:
 X
 }
 
+# stop_writers NAME…: an emulated node with more than two writers is too slow for the deadline of a snapshot.
+stop_writers() {
+  local name
+  k scale statefulset "$@" --replicas 0 >/dev/null
+  for name in "$@"; do until_ok shows 'No resources' k get pods -l "app=$name"; done
+}
+
 # acknowledged NAME: prints how many records the writer has synced, according to the witness on n1.
 acknowledged() { awk -v name="$1" '$1 == name && $2 > most {most = $2} END {print most + 0}' "$BED/witness.log"; }
 has_acknowledged() { [ "$(acknowledged "$1")" -ge "$2" ]; }
