@@ -298,12 +298,12 @@ func TestCommandLineErrors(t *testing.T) {
 		"not a number":      {[]string{"--set", "http.port=abc"}, "http.port"},
 		"unknown key":       {[]string{"--set", "http.prt=1"}, "did you mean http.port?"},
 		"key without value": {[]string{"--set", "http.port"}, "key=value"},
-		"secret":            {[]string{"--set", "db.password=x"}, "could see on the command line"},
+		"secret":            {[]string{"--set", "db.password=hush"}, "could see on the command line"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			_, err := LoadController(input(controllerFile, "", nil, tt.args...))
-			if !isUsageError(err) || !strings.Contains(err.Error(), tt.want) {
+			if !isUsageError(err) || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hush") {
 				t.Errorf("got %v (%T), want a usage error with %q", err, err, tt.want)
 			}
 		})

@@ -175,20 +175,13 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 	for _, n := range []string{"v", "version"} {
 		fset.BoolVar(&s.version, n, false, "")
 	}
+	// Package flag would add the value to an error, and that may be a secret.
+	var refusal error
 	fset.Func("set", "", func(v string) error {
-		key, value, ok := strings.Cut(v, "=")
-		f := s.find(key)
-		switch {
-		case !ok:
-			return errors.New("use --set key=value")
-		case f == nil:
-			return s.unknownKey(key, "")
-		case f.secret:
-			return fmt.Errorf("%s is a secret, which other users could see on the command line; "+
-				"set it in the configuration file", key)
-		}
-		overrides = append(overrides, override{f.key, value, sourceSet})
-		return nil
+		var o override
+		o, refusal = s.parseSet(v)
+		overrides = append(overrides, o)
+		return refusal
 	})
 	for _, o := range s.options {
 		apply := func(v string) error {
@@ -208,12 +201,31 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 			}
 		}
 	}
-	if err := fset.Parse(withoutDatabaseType(s.in.Args)); err != nil {
+	err = fset.Parse(withoutDatabaseType(s.in.Args))
+	if refusal != nil {
+		return nil, nil, &UsageError{Message: "invalid option --set: " + refusal.Error()}
+	}
+	if err != nil {
 		return nil, nil, &UsageError{
 			Message: strings.Replace(err.Error(), "flag provided but not defined: -", "unknown option -", 1),
 		}
 	}
 	return overrides, fset.Args(), nil
+}
+
+func (s *settings) parseSet(arg string) (override, error) {
+	key, value, ok := strings.Cut(arg, "=")
+	f := s.find(key)
+	switch {
+	case !ok:
+		return override{}, errors.New("use --set key=value")
+	case f == nil:
+		return override{}, s.unknownKey(key, "")
+	case f.secret:
+		return override{}, fmt.Errorf("%s is a secret, which other users could see on the command line; "+
+			"set it in the configuration file", key)
+	}
+	return override{f.key, value, sourceSet}, nil
 }
 
 // withoutDatabaseType handles the argument of LINSTOR's --memory-database, such as "h2;9092". Holdfast has only one
