@@ -57,6 +57,9 @@ func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 	for _, r := range list {
 		state := stateCell(r)
 		conns := connectionsCell(r, state)
+		if isDeleting(r) && len(volume.FailedConnections(r)) == 0 && !c.IsLinstor() {
+			conns = table.Cell{} // DELETING hides whether the state is known; LINSTOR's client says Ok regardless
+		}
 		if conns.Color == table.Red {
 			state.Color = table.Red
 		}
