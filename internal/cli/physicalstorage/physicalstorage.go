@@ -77,6 +77,8 @@ func createPool() *cli.Command {
 		Short:   "Creates a volume group or zpool from devices, and optionally a storage pool on it.",
 		Args: func(s *args.Spec) {
 			s.Opt("--pool-name", "name of the volume group or zpool").Require()
+			s.Opt("--raid-level", "redundancy across the devices of an LVM pool").
+				Choose("JBOD", "RAID1", "RAID5", "RAID6", "RAID10").IgnoreCase()
 			s.Flag("--vdo-enable", "compress and deduplicate with VDO")
 			s.Opt("--vdo-logical-size", "logical size of the VDO device, in KiB unless a unit is given")
 			s.Opt("--vdo-slab-size", "slab size of the VDO device, in KiB unless a unit is given")
@@ -118,6 +120,7 @@ func requestFromArgs(c *cli.Call) (v1.PhysicalStorageCreate, error) {
 		ProviderKind:         capability.ByCLIName(c.Args.Str("provider_kind")).Kind,
 		DevicePaths:          c.Args.List("device_paths"),
 		PoolName:             c.Args.Str("pool-name"),
+		RaidLevel:            c.Args.Str("raid-level"),
 		VDOEnable:            c.Args.Bool("vdo-enable"),
 		Sed:                  c.Args.Bool("sed"),
 		PVCreateArguments:    c.Args.List("pv-create-arguments"),

@@ -26,6 +26,8 @@ type DevicePool struct {
 	// Name is the name of the volume group or zpool on the node, not of the storage pool object.
 	Name    string
 	Devices []BlockDevice
+	// RAIDLevel is a level such as RAID5, or empty if the devices are only concatenated or striped.
+	RAIDLevel string
 	// Args are additional arguments for the commands that create the pool.
 	Args DevicePoolArgs
 }

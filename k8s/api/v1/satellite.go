@@ -159,6 +159,10 @@ type PoolSource struct {
 	// +listType=set
 	// +optional
 	HostDevices []string `json:"hostDevices,omitempty"`
+	// RaidLevel makes a new LVM pool redundant across its devices, which must have the same size.
+	// +kubebuilder:validation:Enum=JBOD;RAID1;RAID5;RAID6;RAID10
+	// +optional
+	RaidLevel string `json:"raidLevel,omitempty"`
 }
 
 // LvmPool is a storage pool on an LVM volume group.

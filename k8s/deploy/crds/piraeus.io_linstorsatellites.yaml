@@ -553,6 +553,16 @@ spec:
                           minItems: 1
                           type: array
                           x-kubernetes-list-type: set
+                        raidLevel:
+                          description: RaidLevel makes a new LVM pool redundant across
+                            its devices, which must have the same size.
+                          enum:
+                          - JBOD
+                          - RAID1
+                          - RAID5
+                          - RAID6
+                          - RAID10
+                          type: string
                       type: object
                     zfsPool:
                       description: ZfsPool configures a pool of fully reserved volumes

@@ -32,6 +32,12 @@ func (*Provider) PlanExtension(
 		return nil, err
 	}
 	b := poolNames(want.Kind, want.Name)
+	if have.Notes[noteRAID] != "" && len(added) > 0 {
+		return nil, extensionOfRAIDError(b)
+	}
+	if err := checkSameRAID(args.raid, have, b); err != nil || args.raid.isSet() {
+		return nil, err
+	}
 	// The free space of another group, or of a pool with a layout, may be meant for something else.
 	grows := have.Owned && !args.lv.Has("--extents", "--size", "--mirrors", "--stripes", "--type")
 	switch {

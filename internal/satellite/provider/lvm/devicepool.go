@@ -59,17 +59,27 @@ func (*Provider) ScanDevicePool(
 		}
 		return s, nil
 	}
-	s = provider.DevicePoolState{Exists: true, Devices: g.pvs}
+	s = provider.DevicePoolState{Exists: true, Devices: g.pvs, Notes: map[string]string{}}
+	if g.raid.isSet() {
+		s.Notes[noteRAID] = g.raid.tag()
+	}
+	if isUnassembled(f.lvs[b.vg][metadataVolumeName(b)], name) {
+		s.Notes[noteRAIDMetadata] = "true"
+	}
 	for _, t := range g.Tags {
 		s.Owned = s.Owned || t == poolTagPrefix+name
 	}
 	if l, ok := f.lvs[b.vg][b.thinPool]; ok && b.thinPool != "" {
-		s.Notes = map[string]string{noteThin: "other"}
-		if l.isThinPool() {
+		switch {
+		case l.isThinPool():
 			s.Notes[noteThin] = "pool"
 			if kib := grownSizeKiB(g, l); kib > 0 {
 				s.Notes[noteGrownSize] = formatKiB(kib)
 			}
+		case g.raid.isSet() && isUnassembled(l, name):
+			s.Notes[noteRAIDData] = "true"
+		default:
+			s.Notes[noteThin] = "other"
 		}
 	}
 	return s, nil
@@ -92,16 +102,12 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 			Because("it has no tag %s%s, so it was not created by this request", poolTagPrefix, want.Name).
 			Fix("Use another pool name, or create the storage pool on the existing volume group.")
 	}
+	if err := checkSameRAID(args.raid, have, b); err != nil {
+		return nil, err
+	}
 	var steps []provider.Step
 	if !have.Exists {
-		argv := []string{"-qq", "--addtag", poolTagPrefix + want.Name}
-		argv = append(append(argv, args.pv.Args()...), args.vg.Args()...)
-		argv = append(argv, b.vg)
-		for _, d := range want.Devices {
-			argv = append(argv, d.Path)
-		}
-		steps = append(steps, newStep(provider.EffectCreate,
-			"create volume group "+b.vg, command("vgcreate", argv...)))
+		steps = append(steps, createVolumeGroup(want, args, b))
 	}
 	if b.thinPool == "" || have.Notes[noteThin] == "pool" {
 		return steps, nil
@@ -112,7 +118,32 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 			Fix("If its data is not needed, remove it with lvremove %s. Otherwise, use another pool name.",
 				b.qualifiedName(b.thinPool))
 	}
+	if args.raid.isSet() {
+		return append(steps, createThinPoolOnRAID(want, have, args.raid, b)...), nil
+	}
 	return append(steps, createThinPool(want, args.lv, b)), nil
+}
+
+func checkSameRAID(want raid, have provider.DevicePoolState, b backing) error {
+	if !have.Exists || have.Notes[noteRAID] == want.tag() {
+		return nil
+	}
+	return apierror.New(v1.FailExistsStoragePool, "volume group %s already exists", b.vg).
+		Because("it has another RAID level or number of disks, which cannot be changed").
+		Fix("Specify the raid_level with which it was created, or create another pool from other devices.")
+}
+
+func createVolumeGroup(want provider.DevicePool, args poolArgs, b backing) provider.Step {
+	argv := []string{"-qq", "--addtag", poolTagPrefix + want.Name}
+	if args.raid.isSet() {
+		argv = append(argv, "--addtag", args.raid.tag())
+	}
+	argv = append(append(argv, args.pv.Args()...), args.vg.Args()...)
+	argv = append(argv, b.vg)
+	for _, d := range want.Devices {
+		argv = append(argv, d.Path)
+	}
+	return newStep(provider.EffectCreate, "create volume group "+b.vg, command("vgcreate", argv...))
 }
 
 func createThinPool(want provider.DevicePool, opts toolopt.Options, b backing) provider.Step {
@@ -175,7 +206,10 @@ func checkPoolName(kind v1.ProviderKind, name string) error {
 }
 
 // poolArgs are the user's options for the tools that create a pool.
-type poolArgs struct{ pv, vg, lv toolopt.Options }
+type poolArgs struct {
+	pv, vg, lv toolopt.Options
+	raid       raid
+}
 
 // parsePoolArgs parses the user's arguments. It rejects options that would override LVM's own checks or
 // create something other than the requested pool.
@@ -204,7 +238,9 @@ func parsePoolArgs(want provider.DevicePool) (poolArgs, error) {
 	if len(want.Args.Zpool) > 0 {
 		return out, invalidArgumentsError("zpool_create_arguments", "the pool is not of kind ZFS", "Omit it.")
 	}
-	return out, nil
+	var err error
+	out.raid, err = requestedRAID(want)
+	return out, err
 }
 
 func invalidArgumentsError(field, cause, fix string) error {

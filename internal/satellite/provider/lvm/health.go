@@ -84,9 +84,12 @@ func (*Provider) ListDisks(ctx context.Context, h hostio.Host, pool provider.Poo
 
 // faultOf returns why a volume or a thin pool has lost data, or "". A redundant volume is also listed as partial
 // while it works.
-func faultOf(l lvRow) string {
+func faultOf(g volumeGroup, l lvRow) string {
 	isRAID := strings.HasPrefix(l.SegType, "raid") && !strings.HasPrefix(l.SegType, "raid0")
 	isRedundant := isRAID || l.SegType == "mirror"
+	if isOnLayout := isRAID || l.isThinPool() || l.Pool != ""; isOnLayout && g.raid.isSet() {
+		isRedundant = int(g.MissingPV) <= g.raid.tolerance()
+	}
 	switch {
 	case l.Health == "failed":
 		return "logical volume " + l.Name + " has failed"

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
 // Plan creates the volume, or activates and grows it. It never shrinks a volume.
@@ -84,7 +85,7 @@ func planCreate(
 	if err := checkSpace(pool, b, state, want, sizeKiB); err != nil {
 		return nil, err
 	}
-	typ, err := createType(pool, want)
+	layout, err := layoutArgs(pool, state, want, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -93,9 +94,7 @@ func planCreate(
 	if !opts.Has("--wipesignatures", "--zero") {
 		args = append(args, "--wipesignatures", "y", "--zero", "y")
 	}
-	if typ != "" && !opts.Has("--type") {
-		args = append(args, "--type", typ)
-	}
+	args = append(args, layout...)
 	var wipe []provider.Step
 	if !prop.IsFalse(pool.Props[prop.KeyWipeNewVolumes]) {
 		args, wipe = append(args, "--addtag", unwipedTag), wipeSteps(b, want)
@@ -105,6 +104,26 @@ func planCreate(
 	create := newStep(provider.EffectCreate,
 		fmt.Sprintf("create volume %s of %d KiB in %s", want.Name, sizeKiB, b.vg), command("lvcreate", args...))
 	return append([]provider.Step{create}, wipe...), nil
+}
+
+// layoutArgs returns the arguments of lvcreate for the layout of a thick volume, unless the user's options have them.
+func layoutArgs(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, opts toolopt.Options,
+) ([]string, error) {
+	typ, err := createType(pool, want)
+	r := raidOf([]string{state.Notes[noteRAID]})
+	switch {
+	case err != nil:
+		return nil, err
+	case r.isSet() && (typ != "" || opts.Has("--type", "--mirrors", "--stripes", "--stripesize")):
+		return nil, invalidPropertyError(KeyCreateType+" or "+KeyCreateOptions,
+			"the pool is a RAID, which determines the layout of its volumes", "Remove the layout from the property.")
+	case r.isSet():
+		return r.createArgs(), nil
+	case typ != "" && !opts.Has("--type"):
+		return []string{"--type", typ}, nil
+	}
+	return nil, nil
 }
 
 func activateStep(b backing, want provider.Volume) provider.Step {

@@ -38,6 +38,9 @@ type volumeGroup struct {
 	pvs []string
 	// blockBytes is the largest logical block size of the group's disks, or 0 if unknown.
 	blockBytes int64
+	raid       raid
+	// unhealthy lists the RAID volumes with a failed disk, including the hidden ones of a thin pool.
+	unhealthy []string
 }
 
 // Scan inspects the pools with one vgs and one lvs command, plus one pvs command for each distinct
@@ -77,7 +80,9 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 	}
 	for _, p := range valid {
 		b, _ := parseBacking(p)
-		obs.Pools[p.Name] = poolState(p, b, f)
+		state := poolState(p, b, f)
+		state.Degraded = degradation(f.vgs[b.vg])
+		obs.Pools[p.Name] = state
 		obs.Devices[p.Name] = observedDevices(p, b, f)
 	}
 	return obs, nil
@@ -109,9 +114,11 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 	if len(known) == 0 {
 		return f, nil
 	}
-	r, err = hostio.RunChecked(ctx, h,
-		reportCommand("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields},
-			known...)...))
+	args := []string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields}
+	if slices.ContainsFunc(known, func(n string) bool { return f.vgs[n].raid.isSet() }) {
+		args = append(args, "--all")
+	}
+	r, err = hostio.RunChecked(ctx, h, reportCommand("lvs", append(args, known...)...))
 	if err != nil {
 		return f, fmt.Errorf("cannot list logical volumes: %w", err)
 	}
@@ -122,6 +129,10 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 	for _, l := range lvs {
 		if m := f.lvs[l.VG]; m != nil && !strings.HasPrefix(l.Name, "[") {
 			m[l.Name] = l
+		}
+		if g, ok := f.vgs[l.VG]; ok && strings.HasPrefix(l.SegType, "raid") && l.Health == "refresh needed" {
+			g.unhealthy = append(g.unhealthy, strings.Trim(l.Name, "[]"))
+			f.vgs[l.VG] = g
 		}
 	}
 	return f, nil
@@ -145,7 +156,7 @@ func mergeVolumeGroups(rows []vgRow) map[string]volumeGroup {
 	for _, row := range rows {
 		g, ok := out[row.Name]
 		if !ok {
-			g = volumeGroup{vgRow: row}
+			g = volumeGroup{vgRow: row, raid: raidOf(row.Tags)}
 		}
 		if row.PVMissing == "" && strings.HasPrefix(row.PV, "/") {
 			g.pvs = append(g.pvs, row.PV)
@@ -184,7 +195,7 @@ func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provid
 		if o.Path != "" && !f.hasNode(l) {
 			o.Notes[noteNoNode] = "true"
 		}
-		o.Fault = cmp.Or(faultOf(l), faultOf(f.lvs[b.vg][l.Pool]))
+		o.Fault = cmp.Or(faultOf(f.vgs[b.vg], l), faultOf(f.vgs[b.vg], f.lvs[b.vg][l.Pool]))
 		out[name] = o
 	}
 	return out

@@ -40,6 +40,13 @@ func poolState(p provider.Pool, b backing, f scanResult) provider.PoolState {
 	if pvs != "" {
 		s.Notes = map[string]string{notePVs: pvs}
 	}
+	if g.raid.isSet() {
+		extent := g.Extent.kib()
+		s.Space.TotalKiB = g.raid.usableKiB(g.Size.kib(), extent)
+		s.Space.FreeKiB = g.raid.usableKiB(g.Free.kib(), extent)
+		s.Space.GranularityKiB = extent * int64(g.raid.dataDisks())
+		s.Notes = map[string]string{notePVs: pvs, noteRAID: g.raid.tag()}
+	}
 	return s
 }
 
@@ -61,7 +68,7 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f scanResult) provider
 		s.Space.FreeKiB = int64(float64(l.Size.kib()) * (100 - float64(l.Data)) / 100)
 	}
 	if s.Err == nil {
-		s.ExtendableKiB = g.Free.kib()
+		s.ExtendableKiB = g.raid.usableKiB(g.Free.kib(), g.Extent.kib())
 		if s.Full, s.Err = checkThinPool(p, b, l); s.Err == nil && (l.Data < 0 || l.Meta < 0) {
 			s.Err = inactiveThinPoolError(p, b)
 			s.Notes = map[string]string{noteInactive: "true"}
@@ -132,6 +139,8 @@ func checkVolumeGroup(p provider.Pool, g volumeGroup) error {
 		g.Name, p.Name).
 		Ref("StorPool", p.Name)
 	switch {
+	case g.MissingPV > 0 && int(g.MissingPV) <= g.raid.tolerance():
+		return f.Because("a disk of its RAID is missing; the existing volumes keep working").Fix("%s", repairAdvice(g))
 	case g.MissingPV > 0 || attr(g.Attr, 3) == 'p':
 		return f.Because("%d of its physical volumes are missing", max(int64(g.MissingPV), 1)).
 			Fix("Attach the missing disks and run vgextend --restoremissing, " +

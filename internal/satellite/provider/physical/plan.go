@@ -128,6 +128,9 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o ObservedState) ([]p
 		return nil, err
 	}
 	want := provider.DevicePool{Kind: req.ProviderKind, Name: PoolName(req)}
+	if !strings.EqualFold(req.RaidLevel, "JBOD") {
+		want.RAIDLevel = req.RaidLevel
+	}
 	if want.Args, err = splitArgs(req); err != nil {
 		return nil, err
 	}

@@ -24,10 +24,6 @@ func (m *Creator) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, err
 			Because("only LVM, LVM_THIN, ZFS and ZFS_THIN support this").Fix("Use one of these kinds.")
 	case len(req.DevicePaths) == 0:
 		return nil, bad("device_paths", "it is empty", "Specify at least one device.")
-	case req.RaidLevel != "" && !strings.EqualFold(req.RaidLevel, "JBOD"):
-		return nil, bad("raid_level", fmt.Sprintf("%q is not JBOD", req.RaidLevel),
-			"Omit it. For ZFS, specify the RAID level in zpool_create_arguments; for LVM, "+
-				"set StorDriver/LvcreateType on the storage pool.")
 	case req.VDOEnable:
 		return nil, bad("vdo_enable", "Holdfast does not create pools on VDO",
 			"Omit it, or create the volume group manually and create a storage pool on it.")

@@ -119,6 +119,10 @@ func splitArgs(want provider.DevicePool) (layout []string, opts toolopt.Options,
 			return nil, nil, invalidArgumentsError(field, "the pool is not of kind LVM", "Omit it.")
 		}
 	}
+	if want.RAIDLevel != "" {
+		return nil, nil, invalidArgumentsError("raid_level", "the pool is not of kind LVM",
+			"Omit it, and pass mirror, raidz or raidz2 in zpool_create_arguments.")
+	}
 	var rest []string
 	for _, w := range want.Args.Zpool {
 		if layoutPattern.MatchString(w) {

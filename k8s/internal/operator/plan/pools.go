@@ -38,7 +38,7 @@ func Pools(pools []v1.StoragePool, n *corev1.Node) ([]Pool, error) {
 		}
 		converted.Name, converted.Props = p.Name, props
 		if p.Source != nil {
-			converted.Devices = p.Source.HostDevices
+			converted.Devices, converted.CreateArgs.RaidLevel = p.Source.HostDevices, p.Source.RaidLevel
 		}
 		out = append(out, converted)
 	}

@@ -76,12 +76,6 @@ func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 				Because("field 'device_paths' requires absolute paths").Fix("Use a path such as /dev/sdb.")
 		}
 	}
-	if in.RaidLevel != "" && !strings.EqualFold(in.RaidLevel, "JBOD") {
-		return apierror.New(v1.FailInvalidRequest, "RAID level '%s' is not supported.", in.RaidLevel).
-			Because("field 'raid_level' accepts only JBOD").
-			Fix("Pass the level to the storage tool with vg_create_arguments and lv_create_arguments (--type raid1) " +
-				"or zpool_create_arguments (mirror).")
-	}
 	if in.VDOEnable || in.Sed {
 		return apierror.New(v1.FailInvalidRequest, "VDO and self-encrypting drives are not available in this version.").
 			Because("field 'vdo_enable' or 'sed' is set").Fix("Omit the field.")

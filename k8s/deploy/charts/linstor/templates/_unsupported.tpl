@@ -47,9 +47,12 @@ csi.replicas: it contradicts csi.controllerReplicas; remove either
 {{- end }}
 {{- range $kind, $pools := .Values.operator.satelliteSet.storagePools }}
 {{- range $pool := $pools }}
-{{- range list "raidLevel" "vdo" "vdoLogicalSizeKib" "vdoSlabSizeKib" }}
+{{- if and $pool.raidLevel (not $pool.devicePaths) }}
+operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].raidLevel: it applies only to a pool that is created from devicePaths; remove it
+{{- end }}
+{{- range list "vdo" "vdoLogicalSizeKib" "vdoSlabSizeKib" }}
 {{- if get $pool . }}
-operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].{{ . }}: Holdfast does not create RAID or VDO pools; create the pool on the nodes yourself, and remove this value and devicePaths
+operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].{{ . }}: Holdfast does not create VDO pools; create the pool on the nodes yourself, and remove this value and devicePaths
 {{- end }}
 {{- end }}
 {{- end }}

@@ -77,8 +77,11 @@ spec:
 {{- else }}
 {{- $_ := set $pool (ternary "zfsPool" "zfsThinPool" (not .thin)) (pick . "zPool") }}
 {{- end }}
-{{- with .devicePaths }}
-{{- $_ := set $pool "source" (dict "hostDevices" .) }}
+{{- if .devicePaths }}
+{{- $_ := set $pool "source" (dict "hostDevices" .devicePaths) }}
+{{- with .raidLevel }}
+{{- $_ := set $pool.source "raidLevel" (upper .) }}
+{{- end }}
 {{- end }}
 {{- $pools = append $pools $pool }}
 {{- end }}
