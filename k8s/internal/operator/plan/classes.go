@@ -15,14 +15,16 @@ import (
 
 // CheckStorageClasses returns an error that lists the driver's classes for which no volume can be created. Without
 // this check, the only symptom of most such errors is the Kubernetes scheduler's misleading report that no node
-// has enough free storage.
-func CheckStorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool) error {
+// has enough free storage. checkGroup asks the controller about a class that has passed all other checks.
+func CheckStorageClasses(
+	classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool, checkGroup func(class.Class) error,
+) error {
 	var problems []string
 	for _, sc := range classes {
 		if sc.Provisioner != handle.Driver {
 			continue
 		}
-		if err := checkClass(sc.Parameters, nodes, pools); err != nil {
+		if err := checkClass(sc.Parameters, nodes, pools, checkGroup); err != nil {
 			problems = append(problems, "storage class "+sc.Name+": "+err.Error())
 		}
 	}
@@ -33,7 +35,9 @@ func CheckStorageClasses(classes []storagev1.StorageClass, nodes []api.Node, poo
 	return errors.New(strings.Join(problems, "\n"))
 }
 
-func checkClass(parameters map[string]string, nodes []api.Node, pools []api.StoragePool) error {
+func checkClass(
+	parameters map[string]string, nodes []api.Node, pools []api.StoragePool, checkGroup func(class.Class) error,
+) error {
 	c, err := class.Parse(class.Config{}, parameters)
 	if err != nil {
 		return err
@@ -51,7 +55,10 @@ func checkClass(parameters map[string]string, nodes []api.Node, pools []api.Stor
 			"check the condition Configured of the LinstorSatellites",
 			strings.Join(names, " or "))
 	}
-	return checkLayerSupport(c, nodes)
+	if err := checkLayerSupport(c, nodes); err != nil {
+		return err
+	}
+	return checkGroup(c)
 }
 
 // isPoolMissing reports whether a class names pools, none of which exists.

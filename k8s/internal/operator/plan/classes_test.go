@@ -8,6 +8,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
@@ -30,9 +31,21 @@ func TestStorageClassesNeedCapableNodes(t *testing.T) {
 			Provisioner: handle.Driver,
 			Parameters:  map[string]string{"autoPlace": replicas},
 		}}
-		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, nil)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, nil, acceptGroup)); !strings.Contains(got, want) {
 			t.Errorf("%s replicas: %s, want %q", replicas, got, want)
 		}
+	}
+}
+
+func acceptGroup(class.Class) error { return nil }
+
+func TestStorageClassThatTheControllerRefuses(t *testing.T) {
+	classes := []storagev1.StorageClass{
+		{Provisioner: handle.Driver, Parameters: map[string]string{"resourceGroup": "g"}},
+	}
+	refuse := func(c class.Class) error { return fmt.Errorf("group %s is invalid", c.Group) }
+	if got := fmt.Sprint(CheckStorageClasses(classes, nil, nil, refuse)); !strings.Contains(got, "group g is invalid") {
+		t.Error(got)
 	}
 }
 
@@ -50,7 +63,7 @@ func TestStorageClassesWithBadParameters(t *testing.T) {
 			Provisioner: handle.Driver,
 			Parameters:  map[string]string{tt.key: tt.value},
 		}}
-		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, pools)); !strings.Contains(got, tt.want) {
+		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, pools, acceptGroup)); !strings.Contains(got, tt.want) {
 			t.Errorf("%s=%s: %s, want %q", tt.key, tt.value, got, tt.want)
 		}
 	}

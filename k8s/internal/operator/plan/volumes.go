@@ -41,3 +41,20 @@ func CheckVolumesKnown(volumes []corev1.PersistentVolume, definitions []api.Reso
 		"or copy the data out of the pods that still have them mounted",
 		len(unknown), strings.Join(unknown[:min(len(unknown), maxNamedVolumes)], ", "))
 }
+
+// CheckSnapshotsIntact returns an error that names the snapshots whose data is missing on all of their nodes.
+func CheckSnapshotsIntact(snapshots []api.Snapshot) error {
+	var lost []string
+	for _, s := range snapshots {
+		if slices.Contains(s.Flags, "FAILED_DEPLOYMENT") && !slices.Contains(s.Flags, "DELETE") {
+			lost = append(lost, s.Name+" of "+s.ResourceName)
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	slices.Sort(lost)
+	return fmt.Errorf("the data of %d snapshots is missing from the nodes (%s), although Kubernetes shows them as "+
+		"ready; restore their storage, or delete the VolumeSnapshots whose UIDs are in these names",
+		len(lost), strings.Join(lost[:min(len(lost), maxNamedVolumes)], ", "))
+}

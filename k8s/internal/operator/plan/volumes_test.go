@@ -27,3 +27,14 @@ func TestCheckVolumesKnown(t *testing.T) {
 		t.Errorf(`got %v, want an error that names only the volume "lost"`, err)
 	}
 }
+
+func TestCheckSnapshotsIntact(t *testing.T) {
+	err := CheckSnapshotsIntact([]api.Snapshot{
+		{Name: "good", ResourceName: "db", Flags: []string{"SUCCESSFUL"}},
+		{Name: "deleted", ResourceName: "db", Flags: []string{"FAILED_DEPLOYMENT", "DELETE"}},
+		{Name: "lost", ResourceName: "db", Flags: []string{"FAILED_DEPLOYMENT"}},
+	})
+	if err == nil || !strings.Contains(err.Error(), "(lost of db)") {
+		t.Errorf(`got %v, want an error that names only the snapshot "lost"`, err)
+	}
+}

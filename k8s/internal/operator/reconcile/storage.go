@@ -17,6 +17,7 @@ import (
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
@@ -120,7 +121,7 @@ func (r *Cluster) applySettings(ctx context.Context, s *storage.Client, c *v1.Li
 	}
 	c.Status.Usage, err = storageUsage(ctx, s, "")
 	return errors.Join(err, r.ensurePassphrase(ctx, s, c), r.evictDeletedNodes(ctx, s, c, nodes),
-		r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
+		r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c), r.checkSnapshots(ctx, s, c))
 }
 
 // checkClasses sets the conditions that report unusable storage classes, and settings without effect.
@@ -133,10 +134,39 @@ func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.Lin
 	if err != nil {
 		return fmt.Errorf("cannot list the storage pools: %w", err)
 	}
+	checkGroup := func(c class.Class) error { return checkResourceGroup(ctx, s, c) }
 	setCondition(&c.Status.Conditions, c.Generation, "StorageClassesUsable",
-		plan.CheckStorageClasses(classes.Items, nodes, pools), "")
+		plan.CheckStorageClasses(classes.Items, nodes, pools, checkGroup), "")
 	setCondition(&c.Status.Conditions, c.Generation, "SettingsEffective",
 		plan.CheckSettingsEffective(&c.Spec, classes.Items), "")
+	return nil
+}
+
+// checkResourceGroup returns the error that the first claim of a class would get for its resource group.
+func checkResourceGroup(ctx context.Context, s *storage.Client, c class.Class) error {
+	g, err := s.ResourceGroups.Get(ctx, c.Group)
+	if storage.IsNotFound(err) {
+		_, err = s.ResourceGroups.Create(ctx, c.NewGroup(), storage.DryRun())
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read its resource group: %w", err)
+	}
+	changes, err := c.GroupChanges(g)
+	if changes != nil {
+		_, err = s.ResourceGroups.Modify(ctx, c.Group, *changes, storage.DryRun())
+	}
+	return err
+}
+
+// checkSnapshots sets the condition that reports snapshots without data. A VolumeSnapshot cannot show that, because
+// Kubernetes never asks again once it is ready.
+func (r *Cluster) checkSnapshots(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+	snapshots, err := s.Snapshots.View(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot list the snapshots: %w", err)
+	}
+	setCondition(&c.Status.Conditions, c.Generation, "SnapshotsIntact", plan.CheckSnapshotsIntact(snapshots), "")
 	return nil
 }
 
