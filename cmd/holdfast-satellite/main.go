@@ -136,24 +136,26 @@ func load(args []string) (*config.Satellite, error) {
 }
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
+	host := oshost.New()
 	helpers := oshost.Helpers{Socket: oshost.WatchdogSocket(s), Owner: rand.Text(), Log: log}
 	cfg := server.Config{
-		Listen:        daemon.AdaptWildcard(s.Addr()),
-		Node:          s.Node,
-		StateDir:      s.StateDir,
-		Workers:       s.Workers,
-		DisableTLS:    s.DisableTLS,
-		ClaimTime:     s.ClaimWindow,
-		Cluster:       s.Cluster,
-		Handlers:      s.Handlers,
-		ExtFileDirs:   s.ExtFileDirs,
-		Log:           log,
-		Version:       version.Get().Number,
-		Host:          logged.Host(drbdcompat.Host(oshost.New()), log),
-		Disks:         oshost.New(),
-		ProbeTLS:      func() (tlshd.Daemons, error) { return tlshd.Probe(s.StateDir) },
-		StartWatchdog: helpers.StartWatchdog,
-		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen"), Helpers: helpers},
+		Listen:          daemon.AdaptWildcard(s.Addr()),
+		Node:            s.Node,
+		StateDir:        s.StateDir,
+		Workers:         s.Workers,
+		DisableTLS:      s.DisableTLS,
+		ClaimTime:       s.ClaimWindow,
+		Cluster:         s.Cluster,
+		Handlers:        s.Handlers,
+		ExtFileDirs:     s.ExtFileDirs,
+		Log:             log,
+		Version:         version.Get().Number,
+		Host:            logged.Host(drbdcompat.Host(host), log),
+		SetStallTimeout: host.SetStallTimeout,
+		Disks:           oshost.New(),
+		ProbeTLS:        func() (tlshd.Daemons, error) { return tlshd.Probe(s.StateDir) },
+		StartWatchdog:   helpers.StartWatchdog,
+		Freezer:         oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen"), Helpers: helpers},
 	}
 	if s.WriteToken {
 		cfg.TokenFile = client.TokenFile

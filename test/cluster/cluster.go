@@ -18,6 +18,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -104,6 +105,8 @@ type Node struct {
 	LUKS *simhost.LUKS
 	// Address is the network address of the host.
 	Address string
+	// StallTimeout is the limit for commands that the controller has last sent, in nanoseconds.
+	StallTimeout atomic.Int64
 
 	cluster     *Cluster
 	mu          sync.Mutex
@@ -250,6 +253,8 @@ func (n *Node) Start(log *slog.Logger) {
 		StateDir:   "/var/lib",
 		Node:       n.Name,
 		Version:    "test",
+
+		SetStallTimeout: func(d time.Duration) { n.StallTimeout.Store(int64(d)) },
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup

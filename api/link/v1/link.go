@@ -121,6 +121,8 @@ type Set struct {
 	Number    uint64     `json:"number"`
 	Pools     []Pool     `json:"pools,omitempty"`
 	Resources []Resource `json:"resources,omitempty"`
+	// StallTimeoutMS is how long a command may make no progress, or 0 for the satellite's default. Every set has it.
+	StallTimeoutMS int64 `json:"stall_timeout_ms,omitempty"`
 	// Services and Files replace the node's gateway targets and external files. In a difference, they are nil
 	// if they have not changed. They contain secrets, and are never saved with the rest of the set.
 	Services *ServicesRequest `json:"services,omitempty"`

@@ -37,13 +37,14 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 // numbered set.Base, the session restarts with a full set.
 func (s *session) apply(ctx context.Context, peer link.Peer, w *model.World, set wire.Set) error {
 	set.Stamp = s.m.signedStamp(w, set.Fence.Epoch)
+	set.StallTimeoutMS = desired.StallTimeoutMS(w, s.node.Name)
 	began := s.m.cfg.Now()
 	done, err := peer.Apply(ctx, set)
 	s.m.recordDuration("Apply", s.node.Name, began)
 	if err != nil {
 		return err
 	}
-	s.setNumber = done.Number
+	s.setNumber, s.sentTimeoutMS = done.Number, set.StallTimeoutMS
 	return nil
 }
 
@@ -89,7 +90,8 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	}
 	set.Records = s.records.changes(w, s.node, records, all)
 	changes := len(set.Pools) + len(set.Resources) + len(set.ForgetPools) + len(set.ForgetResources) + len(set.Records)
-	if changes == 0 && set.Services == nil && set.Files == nil {
+	hasNewTimeout := s.sentTimeoutMS != desired.StallTimeoutMS(w, s.node.Name)
+	if changes == 0 && set.Services == nil && set.Files == nil && !hasNewTimeout {
 		return nil
 	}
 	return s.apply(ctx, peer, w, set)

@@ -40,12 +40,13 @@ type session struct {
 	records        recordSync
 
 	// The remaining fields are used only by the session's goroutine.
-	sent         map[string]sentInstruction
-	sentPools    map[string]wire.Pool
-	sentServices wire.ServicesRequest
-	sentFiles    string
-	setNumber    uint64
-	attempts     int
+	sent          map[string]sentInstruction
+	sentPools     map[string]wire.Pool
+	sentTimeoutMS int64
+	sentServices  wire.ServicesRequest
+	sentFiles     string
+	setNumber     uint64
+	attempts      int
 	// stalls counts the consecutive attempts in which the satellite completed the handshake but did not come online.
 	stalls int
 }

@@ -43,6 +43,8 @@ type Config struct {
 	// AttachOnly restricts the agent to bringing up existing devices until the first set arrives from a
 	// controller.
 	AttachOnly bool
+	// SetStallTimeout, if not nil, changes how long the commands of Host may make no progress; 0 is the default.
+	SetStallTimeout func(time.Duration)
 	// StartWatchdog arranges for commands to run after a timeout even if the satellite is killed. Calling
 	// stop cancels that. If StartWatchdog is nil, only the satellite's own timers apply.
 	StartWatchdog func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
@@ -83,15 +85,16 @@ type Agent struct {
 	upkeep    *upkeep
 	transfers *transfer.Manager
 
-	mu            sync.Mutex
-	setNumber     uint64
-	attachOnly    bool
-	pools         map[string]link.Pool
-	items         map[string]*workItem
-	queue         []string
-	wake          chan struct{}
-	outbox        *outbox
-	errorReporter errorReporter
+	mu             sync.Mutex
+	setNumber      uint64
+	stallTimeoutMS int64
+	attachOnly     bool
+	pools          map[string]link.Pool
+	items          map[string]*workItem
+	queue          []string
+	wake           chan struct{}
+	outbox         *outbox
+	errorReporter  errorReporter
 	// poolFailures holds the ongoing unexpected failures, by pool name.
 	poolFailures map[string]poolFailure
 	lifecycle    *lifecycle

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -39,6 +40,7 @@ func (a *Agent) Apply(set link.Set) (link.SetResponse, error) {
 		a.attachOnly = false
 		a.outbox.forgetResources()
 	}
+	a.applyTimeout(set)
 	a.applyRecords(set)
 	poolsChanged := a.applyPools(set)
 	// Orphans are not reported in attach-only mode, and a forgotten resource becomes an orphan.
@@ -72,6 +74,7 @@ func (a *Agent) Apply(set link.Set) (link.SetResponse, error) {
 func (a *Agent) Preload(set link.Set) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.applyTimeout(set)
 	a.applyPools(set)
 	for _, r := range set.Resources {
 		a.setDesired(r, false)
@@ -83,7 +86,7 @@ func (a *Agent) Preload(set link.Set) {
 func (a *Agent) CurrentSet() link.Set {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	set := link.Set{Full: true, Number: a.setNumber}
+	set := link.Set{Full: true, Number: a.setNumber, StallTimeoutMS: a.stallTimeoutMS}
 	for _, p := range a.pools {
 		set.Pools = append(set.Pools, p)
 	}
@@ -127,6 +130,13 @@ func (a *Agent) applyPools(set link.Set) bool {
 		changed = changed || !reflect.DeepEqual(old, p)
 	}
 	return changed
+}
+
+func (a *Agent) applyTimeout(set link.Set) {
+	a.stallTimeoutMS = set.StallTimeoutMS
+	if a.cfg.SetStallTimeout != nil {
+		a.cfg.SetStallTimeout(time.Duration(set.StallTimeoutMS) * time.Millisecond)
+	}
 }
 
 // assignTrash passes the trash of a pool to its scanner. Unlike other changes of a pool, it concerns no resource.

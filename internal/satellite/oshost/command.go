@@ -61,7 +61,8 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	}
 	done := make(chan error, 1)
 	h.reapers.Go(func() { done <- p.Wait() })
-	err := h.await(ctx, p, done, orDefault(c.Timeout, orDefault(h.StallTimeout, DefaultStallTimeout)))
+	configured := orDefault(time.Duration(h.stallOverride.Load()), orDefault(h.StallTimeout, DefaultStallTimeout))
+	err := h.await(ctx, p, done, orDefault(c.Timeout, configured))
 	if err != nil {
 		return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}

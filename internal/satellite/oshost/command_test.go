@@ -291,3 +291,11 @@ func readPid(t *testing.T, pidFile string) int {
 	}
 	return pid
 }
+
+func TestStallTimeoutCanBeChanged(t *testing.T) {
+	h := &Host{StallTimeout: time.Hour, PollInterval: 5 * time.Millisecond}
+	h.SetStallTimeout(50 * time.Millisecond)
+	if _, err := h.Run(t.Context(), hostio.Command("sleep", "30")); !errors.Is(err, ErrNoProgress) {
+		t.Errorf("error = %v, want no progress", err)
+	}
+}

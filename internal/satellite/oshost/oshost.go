@@ -12,6 +12,7 @@ package oshost
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -36,6 +37,8 @@ type Host struct {
 	GracePeriod    time.Duration
 	MaxOutputBytes int
 
+	// stallOverride replaces StallTimeout unless it is zero.
+	stallOverride atomic.Int64
 	// pathLocks serializes writers of the same path, because they share a temporary file.
 	pathLocks keyedMutex
 	// reapers tracks the goroutines that wait for processes, including abandoned ones.
@@ -43,6 +46,9 @@ type Host struct {
 }
 
 var _ hostio.Host = (*Host)(nil)
+
+// SetStallTimeout replaces StallTimeout for the commands that start from now on; 0 undoes that.
+func (h *Host) SetStallTimeout(d time.Duration) { h.stallOverride.Store(int64(d)) }
 
 // New returns a Host with the default settings.
 func New() *Host { return &Host{} }

@@ -76,6 +76,8 @@ type Config struct {
 	Host hostio.Host
 	// Disks provides access to volume contents.
 	Disks hostio.DiskOpener
+	// SetStallTimeout is that of agent.Config. It is nil on a simulated host.
+	SetStallTimeout func(time.Duration)
 	// StartWatchdog arranges for suspended I/O to resume even if the satellite is killed; see agent.Config.
 	// It is nil on a simulated host.
 	StartWatchdog func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
@@ -156,24 +158,25 @@ func Run(ctx context.Context, cfg Config) error {
 
 func newAgent(cfg Config) *agent.Agent {
 	return agent.New(agent.Config{
-		Host:          cfg.Host,
-		Providers:     all.Providers(),
-		Layers:        cfg.Layers,
-		Finishers:     layers.Finishers(),
-		Log:           cfg.Log,
-		Workers:       cfg.Workers,
-		AttachOnly:    true,
-		StartWatchdog: cfg.StartWatchdog,
-		Freezer:       cfg.Freezer,
-		SetLinks:      cfg.SetLinks,
-		HookDir:       agent.DefaultHookDir,
-		Disks:         cfg.Disks,
-		OpenRemote:    openRemote,
-		Offer:         backupstream.Offer,
-		Deliver:       backupstream.Deliver,
-		StateDir:      cfg.StateDir,
-		Node:          nodeName(cfg),
-		Version:       cfg.Version,
+		Host:            cfg.Host,
+		Providers:       all.Providers(),
+		Layers:          cfg.Layers,
+		Finishers:       layers.Finishers(),
+		Log:             cfg.Log,
+		Workers:         cfg.Workers,
+		AttachOnly:      true,
+		StartWatchdog:   cfg.StartWatchdog,
+		SetStallTimeout: cfg.SetStallTimeout,
+		Freezer:         cfg.Freezer,
+		SetLinks:        cfg.SetLinks,
+		HookDir:         agent.DefaultHookDir,
+		Disks:           cfg.Disks,
+		OpenRemote:      openRemote,
+		Offer:           backupstream.Offer,
+		Deliver:         backupstream.Deliver,
+		StateDir:        cfg.StateDir,
+		Node:            nodeName(cfg),
+		Version:         cfg.Version,
 	})
 }
 
