@@ -246,8 +246,8 @@ type BackupReceive struct {
 	ClusterID string `json:"cluster_id"`
 	// Meta describes the snapshot in the format of a backup manifest.
 	Meta json.RawMessage `json:"meta"`
-	// Base is the sending cluster's ID of the transfer on which this incremental transfer is based. If the
-	// receiver does not have the base snapshot, it responds with FAIL_NOT_FOUND_SNAPSHOT.
+	// Base is the content ID of the snapshot on which this incremental transfer is based. If the
+	// receiver does not have that snapshot, it responds with FAIL_NOT_FOUND_SNAPSHOT.
 	Base string `json:"base,omitempty"`
 	// Schedule is the schedule that triggered the transfer. Keep is the number of that schedule's full
 	// transfers whose snapshots the receiver retains; 0 retains all.

@@ -229,7 +229,7 @@ func restore() *cli.Command {
 		Name: "restore", Aliases: []string{"rst"}, Short: "Returns an evicted or evacuating node to service.",
 		Args: func(s *args.Spec) {
 			s.Flag("--delete-resources", "delete the resources that remain on the node")
-			s.Flag("--delete-snapshots", "has no effect; use 'snapshot delete -n'")
+			s.Flag("--delete-snapshots", "also delete its snapshots, except those that no other node has")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {

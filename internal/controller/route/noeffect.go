@@ -20,18 +20,11 @@ func UnsupportedFieldWarnings(body any) []v1.ApiCallRc {
 		for i := range *in {
 			u = append(u, UnsupportedFieldWarnings(&(*in)[i])...)
 		}
-	case *v1.ResourceCreate:
-		u.checkSnapshotCopies(in.SnapNames, in.CopyAllSnaps)
-	case *v1.ResourceMakeAvailable:
-		u.checkSnapshotCopies(in.SnapNames, in.CopyAllSnaps)
 	case *v1.AutoPlaceRequest:
-		u.checkSnapshotCopies(in.SnapNames, in.CopyAllSnaps)
 		u.checkFilter(in.SelectFilter)
 	case *v1.ResourceGroupAdjust:
-		u.checkSnapshotCopies(in.SnapNames, in.CopyAllSnaps)
 		u.checkFilter(in.SelectFilter)
 	case *v1.ResourceGroupModify:
-		u.checkSnapshotCopies(in.SnapNames, in.CopyAllSnaps)
 		u.checkFilter(in.SelectFilter)
 	case *v1.ResourceGroup:
 		u.checkFilter(in.SelectFilter)
@@ -43,9 +36,6 @@ func UnsupportedFieldWarnings(body any) []v1.ApiCallRc {
 	case *v1.InitAuthTokenRequest:
 		u.addIf(in.NoHTTPS, "no_https", "HTTPS is set up in the controller's configuration file",
 			"Set https.enabled to false in linstor.toml.")
-	case *v1.NodeRestore:
-		u.addIf(in.DeleteSnapshots, "delete_snapshots", "the snapshots remain on the node",
-			"Delete them with 'snapshot delete RESOURCE SNAPSHOT -n NODE'.")
 	case *v1.SnapshotRollback:
 		u.addIf(in.ZfsRollbackStrategy != "", "zfs_rollback_strategy", "the rollback method cannot be chosen",
 			"Omit --zfs-rollback-strategy.")
@@ -56,7 +46,7 @@ func UnsupportedFieldWarnings(body any) []v1.ApiCallRc {
 	case *v1.BackupShip:
 		u.checkSnapshotName(in.DstSnapName)
 		u.checkGroupMove(in.ForceMvRscGrp)
-		u.addIf(in.DstNetIfName != "", "dst_net_if_name", "the network interface of a transfer cannot be chosen",
+		u.addIf(in.DstNetIfName != "", "dst_net_if_name", "the routes of the target node choose its interface",
 			"Omit --target-net-if.")
 	case *v1.BackupSchedule:
 		u.checkGroupMove(in.ForceMvRscGrp)
@@ -105,12 +95,6 @@ func (u *fieldWarnings) addIf(set bool, field, cause, fix string) {
 	if set {
 		*u = append(*u, NoEffectWarning(field, cause, fix))
 	}
-}
-
-func (u *fieldWarnings) checkSnapshotCopies(names []string, all bool) {
-	const cause, fix = "existing snapshots are not copied to new replicas", "Take a new snapshot, or use backups."
-	u.addIf(len(names) > 0, "snap_names", cause, fix)
-	u.addIf(all, "copy_all_snaps", cause, fix)
 }
 
 func (u *fieldWarnings) checkFilter(f *v1.AutoSelectFilter) {

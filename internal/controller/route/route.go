@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -153,6 +154,9 @@ func Command(pattern string, write WriteFunc, spec Spec) Route {
 func Write[In any](pattern string, write func(*model.Tx, *Request, *In) ([]v1.ApiCallRc, error), spec Spec) Route {
 	rt := Command(pattern, func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error) {
 		rcs, err := write(tx, r, r.Body.(*In))
+		if names, all := snapshotCopies(r.Body); err == nil {
+			err = replica.RequestSnapshots(tx, names, all)
+		}
 		return append(rcs, UnsupportedFieldWarnings(r.Body)...), err
 	}, spec)
 	rt.In = reflect.TypeFor[In]()

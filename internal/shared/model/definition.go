@@ -47,6 +47,8 @@ type Definition struct {
 	Moves *MovePlan `json:",omitempty"`
 	// ReplicaCount is the number of diskful replicas that a user has requested; 0 if the group's place count applies.
 	ReplicaCount int `json:",omitempty"`
+	// BalanceOnce is set until balancing has tried to move a disk of a clone or a restored resource to an emptier pool.
+	BalanceOnce bool `json:",omitempty"`
 	// UnmetNeed is set while a disk should be added or removed in the background, but cannot be.
 	UnmetNeed *UnmetNeed `json:",omitempty"`
 }
@@ -267,6 +269,8 @@ type Resource struct {
 	// MayHaveFormerDisk is set while the replica is about to get a disk after the removal of its previous
 	// disk was canceled halfway. The previous disk may then still exist with its data.
 	MayHaveFormerDisk bool `json:",omitempty"`
+	// WantedSnapshots lists the UUIDs of the snapshots that have yet to be copied to this replica's node.
+	WantedSnapshots []string `json:",omitempty"`
 	// HostNQN is the name with which an NVMe initiator is connected; empty if its satellite has not reported one.
 	HostNQN string `json:",omitempty"`
 	// LayerIDs holds the identifiers of devices that were taken over from LINSTOR; see link.VolumeReport.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -97,6 +98,8 @@ type SnapshotDefinition struct {
 	// Sources is set for a snapshot that was fetched from a backup. It holds the identity of the resource that was
 	// backed up, followed by those of the resources from which that resource had been restored.
 	Sources []string `json:",omitempty"`
+	// KeptAsBase is set on a shipped snapshot that remains after its restore, until the next shipment replaces it.
+	KeptAsBase bool `json:",omitempty"`
 	// Consistency is empty if it is unknown.
 	Consistency v1.Consistency `json:",omitempty"`
 	// ForScrub is set on the snapshot that a scrub is comparing. Users do not see it, and it never blocks a request.
@@ -143,6 +146,8 @@ type SnapshotNode struct {
 	TakeOver bool `json:",omitempty"`
 	// Suspicion is not empty if the part may contain wrong data; see World.Suspicion.
 	Suspicion string `json:",omitempty"`
+	// CopyOf is the ContentID of the part of which this is an exact copy, in this cluster or in another one.
+	CopyOf string `json:",omitempty"`
 	// Moving is set while the part is waiting to follow its replica off an evacuated node.
 	Moving bool `json:",omitempty"`
 	// Readers lists the resources whose replicas on other nodes are copying this part.
@@ -154,6 +159,9 @@ type SnapshotNode struct {
 	Deleting *time.Time       `json:",omitempty"`
 	Devices  []SnapshotDevice `json:",omitempty"`
 }
+
+// ContentID is equal for parts whose devices have the same bytes, including LUKS headers and DRBD's metadata.
+func (n SnapshotNode) ContentID() string { return cmp.Or(n.CopyOf, n.UUID) }
 
 // SnapshotDevice is the snapshot of one volume on one node. It records the location of its storage because it
 // may outlive the source replica.

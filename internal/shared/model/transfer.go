@@ -59,7 +59,7 @@ type Transfer struct {
 	Node          string `json:",omitempty"`
 	PreferredNode string `json:",omitempty"`
 	// Incremental allows sending only the changes since the last backup. Base is the ID of the transfer that
-	// created that backup; it is empty until a base has been chosen.
+	// created that backup or, for another cluster, the SnapshotNode.ContentID; empty until a base has been chosen.
 	Incremental bool   `json:",omitempty"`
 	Base        string `json:",omitempty"`
 	// BaseBackup is the base backup's ID on the remote, and BaseSnapshot is the name of its local snapshot.
@@ -117,6 +117,8 @@ type Transfer struct {
 	To *Destination `json:",omitempty"`
 	// From describes the node of another cluster from which a restore reads; nil for a bucket.
 	From *Sender `json:",omitempty"`
+	// KeepsSource makes a move a copy.
+	KeepsSource bool `json:",omitempty"`
 	// NewPart is the part that a move adds to its snapshot. SizesKiB holds the sizes of its devices by volume
 	// number, once the sender has reported them.
 	NewPart  *SnapshotNode `json:",omitempty"`
@@ -141,6 +143,8 @@ type Destination struct {
 	DownloadOnly      bool              `json:",omitempty"`
 	// Force requests that the data of an existing resource is replaced.
 	Force bool `json:",omitempty"`
+	// RefusedBases lists the bases, by SnapshotNode.ContentID, that earlier attempts could not use.
+	RefusedBases []string `json:",omitempty"`
 	// Accepted is set once the other cluster has started its side of the transfer.
 	Accepted bool `json:",omitempty"`
 	// Linstor is set if the other cluster runs LINSTOR.

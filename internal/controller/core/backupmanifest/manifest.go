@@ -155,6 +155,8 @@ type Extensions struct {
 	// whose backups it was restored; see Manifest.Identity.
 	ResourceUUID string   `json:"resource_uuid,omitempty"`
 	RestoredFrom []string `json:"restored_from,omitempty"`
+	// ContentID identifies the bytes of a snapshot that is shipped to another cluster, for use as a common base.
+	ContentID string `json:"content_id,omitempty"`
 	// Sources holds the UUIDs of the source volumes by volume number. An encrypted volume stores this UUID on
 	// its device, so the UUID is part of the backed-up data.
 	Sources map[string]string `json:"sources,omitempty"`

@@ -94,6 +94,7 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 		next.Stack = in.Stack
 		tx.PutDefinition(&next)
 	}
+	r.WantedSnapshots = inheritedSnapshots(tx.World, d, r)
 	tx.PutResource(r)
 	warnUnreplicated(tx, r)
 	out := []v1.ApiCallRc{

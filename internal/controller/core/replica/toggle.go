@@ -93,6 +93,7 @@ func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Dis
 			return nil, err
 		}
 	}
+	next.WantedSnapshots = inheritedSnapshots(tx.World, d, next)
 	tx.PutResource(next)
 	return next, nil
 }

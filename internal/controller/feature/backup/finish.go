@@ -158,7 +158,8 @@ func FinishDownload(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error 
 	return nil
 }
 
-// FinishRestores ends the restores whose replicas are complete, and deletes their snapshots.
+// FinishRestores ends the restores whose replicas are complete, and deletes the snapshots that no later shipment
+// can use.
 func FinishRestores(tx *model.Tx) {
 	isDownloading := map[string]bool{}
 	for t := range tx.Transfers.All {
@@ -180,9 +181,7 @@ func FinishRestores(tx *model.Tx) {
 				continue
 			}
 			recordLineage(tx, s)
-			if s.Deleting == nil {
-				snapshotting.Abort(tx, s)
-			}
+			releaseDownload(tx, t, s)
 		}
 		// Further replicas must not take the space that the other downloads need.
 		if !isDownloading[t.Batch] {
@@ -190,6 +189,18 @@ func FinishRestores(tx *model.Tx) {
 			markDone(tx, t)
 		}
 	}
+}
+
+// releaseDownload deletes the snapshot of a completed restore, unless it can be the base of a shipment.
+func releaseDownload(tx *model.Tx, t *model.Transfer, s *model.SnapshotDefinition) {
+	if s.Deleting != nil {
+		return
+	}
+	if part, _ := s.OnNode(t.Node); t.From != nil && part.CopyOf != "" {
+		keepAsBase(tx, s)
+		return
+	}
+	snapshotting.Abort(tx, s)
 }
 
 // FailOrphaned fails the transfers that cannot complete because their snapshot, remote or node was deleted.

@@ -120,7 +120,8 @@ func TestForcedShipment(t *testing.T) {
 		dst.ExpectData("copy", "later", "n2")
 		time.Sleep(time.Hour) // simulated time
 		kept := cluster.Get[[]v1.Snapshot](dst, "/v1/resource-definitions/copy/snapshots")
-		if len(kept) != 1 || dst.SnapshotData("n2", "copy", kept[0].Name) != "only on the target" {
+		// The first is the base of the next shipment.
+		if len(kept) != 2 || dst.SnapshotData("n2", "copy", kept[1].Name) != "only on the target" {
 			t.Errorf("no snapshot has the replaced data: %+v", kept)
 		}
 	})

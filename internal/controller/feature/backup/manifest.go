@@ -49,6 +49,9 @@ func BuildManifest(
 	if t.Taken != nil {
 		m.Holdfast.TakenAt = t.Taken.UnixMilli()
 	}
+	if t.To != nil {
+		m.Holdfast.ContentID = n.ContentID()
+	}
 	if t.BaseBackup != "" {
 		m.BasedOn = t.BaseBackup + ".meta"
 	}

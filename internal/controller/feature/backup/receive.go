@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -73,7 +72,7 @@ func checkReceiver(w *model.World, who authz.Principal, senderID string) error {
 }
 
 // Receive makes a node fetch an offered snapshot. It is idempotent. The error FAIL_NOT_FOUND_SNAPSHOT asks
-// the sender for a full transfer instead of an incremental transfer.
+// the sender for another base, or for a full transfer.
 func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 	hasEndpoint := len(in.Addresses) > 0 && in.Port > 0 && in.Port <= 65535
 	hasCredentials := in.Fingerprint != "" && in.Token != ""
@@ -109,10 +108,9 @@ func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 		Schedule: in.Schedule,
 	}
 	if in.Base != "" {
-		if t.BaseSnapshot, err = placeWithBase(tx.World, in.Base, b, &want); err != nil {
+		if err := acceptBase(tx.World, t, in.Base, b, &want); err != nil {
 			return nil, err
 		}
-		t.Increments = findReceived(tx.World, in.Base).Increments + 1
 	}
 	if want.NodeName == "" && want.ForceRestore {
 		want.NodeName = replicaNode(tx.World, want.TargetRscName)
@@ -123,49 +121,6 @@ func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 		}
 	}
 	return startDownload(tx, &want, b, t, sourceKeys{})
-}
-
-// maxCloneChainLength limits the length of a chain of received ZFS snapshots. Each is a clone that holds the
-// space of all earlier snapshots in the chain, even after they were deleted.
-const maxCloneChainLength = 48
-
-// placeWithBase directs an incremental snapshot to the node and storage pools of its base, and returns the
-// name of the base snapshot.
-func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, want *v1.BackupRestore) (string, error) {
-	errNoBase := apierror.New(v1.FailNotFoundSnapshot, "Cannot receive an incremental snapshot.").
-		Fix("Send a full snapshot with 'backup ship --full'.")
-	last := findReceived(w, senderID)
-	baseReceived := last != nil && !last.Active() && last.Problem == ""
-	if !baseReceived || model.Key(last.Definition) != model.Key(want.TargetRscName) || !want.DownloadOnly {
-		return "", errNoBase.Because("there is no record that the base snapshot was received")
-	}
-	s, ok := w.Snapshots.Get(last.Definition, last.Snapshot)
-	if !ok || s.UUID != last.SnapshotUUID || s.Deleting != nil {
-		return "", errNoBase.Because("the base snapshot '%s' was deleted", last.Snapshot)
-	}
-	n, onNode := s.OnNode(last.Node)
-	if !onNode || !isAvailable(n) || !w.Online(last.Node) {
-		return "", errNoBase.Because("node '%s', which has snapshot '%s', is offline", last.Node, s.Name)
-	}
-	if w.SnapshotLost(s, n) {
-		return "", errNoBase.Because("snapshot '%s' is lost on node '%s'", s.Name, last.Node)
-	}
-	want.NodeName, want.StorPoolMap = last.Node, map[string]string{}
-	for _, nr := range b.VolumeNumbers() {
-		i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == nr })
-		storage, described := b.Manifest.StorageVolume(nr)
-		if i < 0 || !described || storage.Pool == nil {
-			return "", errNoBase.Because("snapshot '%s' has no volume %d", s.Name, nr)
-		}
-		p, known := w.Pools.Get(n.Node, n.Devices[i].Pool)
-		if !known || (capability.Of(p.Kind).Has(capability.SnapshotsBlockDeletion) &&
-			last.Increments >= maxCloneChainLength) {
-			return "", errNoBase.Because("storage pool '%s' has reached the limit of consecutive incremental snapshots",
-				n.Devices[i].Pool)
-		}
-		want.StorPoolMap[storage.Pool.Name] = p.Name
-	}
-	return s.Name, nil
 }
 
 func parseOffer(meta []byte) (backupmanifest.Manifest, error) {

@@ -87,6 +87,9 @@ func startDownload(
 	if err := populateSnapshot(tx, s, b, node, in, unlocked); err != nil {
 		return nil, err
 	}
+	if id := b.Manifest.Extended().ContentID; t.From != nil && len(id) <= maxIDBytes {
+		s.Nodes[0].CopyOf = id
+	}
 	if t.Replace {
 		if err := checkReplaceable(tx, d, s); err != nil {
 			return nil, err
@@ -101,6 +104,9 @@ func startDownload(
 	t.Requested, t.Started = tx.Now, &tx.Now
 	if created {
 		t.CreatedDefinition = d.UUID
+	}
+	if g, ok := tx.Groups.Get(d.Group); ok && t.From != nil {
+		t.Replicas = g.PlaceCount()
 	}
 	backingup.Start(tx, t)
 	return downloadStarted(t), nil

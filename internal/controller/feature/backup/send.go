@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -32,9 +33,7 @@ func send(tx *model.Tx, r *route.Request, in *v1.BackupShip) ([]v1.ApiCallRc, er
 		tx.Note(route.NoEffectWarning("force_restore", "it is not passed on to a LINSTOR cluster",
 			"Ship to a resource name that does not exist in the other cluster."))
 	}
-	// If the other cluster creates a resource from the snapshot, it does not keep the snapshot as a base for
-	// incrementals.
-	incremental := in.DownloadOnly && (in.AllowIncremental == nil || *in.AllowIncremental)
+	incremental := in.AllowIncremental == nil || *in.AllowIncremental
 	to := &model.Destination{
 		Definition:   cmp.Or(in.DstRscName, in.SrcRscName),
 		Node:         in.DstNodeName,
@@ -125,18 +124,19 @@ func reencryptForTransfer(w *model.World, m *backupmanifest.Manifest, random mas
 	return passphrase, nil
 }
 
-// RestartAsFull restarts an incremental transfer as a full transfer because the other cluster no longer has
-// the base snapshot.
-func RestartAsFull(tx *model.Tx, t *model.Transfer) {
+// RestartWithoutBase restarts an incremental transfer because the other cluster cannot use its base. The new
+// transfer has an older base, or is full.
+func RestartWithoutBase(tx *model.Tx, t *model.Transfer) {
 	next, old, to := *t, *t, *t.To
 	next.ID, next.Phase, next.Requested, next.Started = tx.NewUUID(), model.TransferQueued, tx.Now, nil
-	next.Incremental, next.Base, next.BaseBackup, next.BaseSnapshot, next.To = false, "", "", "", &to
+	to.RefusedBases = append(slices.Clone(to.RefusedBases), t.Base)
+	next.Base, next.BaseBackup, next.BaseSnapshot, next.To = "", "", "", &to
+	next.Incremental = len(to.RefusedBases) < maxRefusedBases
 	tx.PutTransfer(&next)
 	// The new transfer takes over the snapshot and the operation.
 	old.OwnsSnapshot, old.Operation = false, ""
 	operation.Update(tx, t.Operation, func(op *model.Operation) { op.Transfer = next.ID })
-	backingup.Fail(tx, &old,
-		"the other cluster no longer has the base snapshot; sending a full snapshot instead", false)
+	backingup.Fail(tx, &old, "the other cluster cannot use the base snapshot; repeating without it", false)
 }
 
 // MarkAccepted records that the other cluster has started to fetch a snapshot.

@@ -42,8 +42,8 @@ func awaitShipment(t *testing.T, c *clustertest.Cluster, snap string) v1.Backup 
 	return v1.Backup{}
 }
 
-// TestShipToAnotherCluster checks that a resource arrives in another cluster with its data and that no
-// temporary snapshot is left there.
+// TestShipToAnotherCluster checks that a resource arrives in another cluster with its data, the replicas
+// of its group, and only the snapshot that the next shipment needs.
 func TestShipToAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src, dst := twoClusters(t)
@@ -54,12 +54,13 @@ func TestShipToAnotherCluster(t *testing.T) {
 			t.Fatalf("shipping: %+v", b)
 		}
 		res := cluster.Get[[]v1.ResourceWithVolumes](dst, "/v1/view/resources?resources=copy")
-		if len(res) == 0 {
-			t.Fatal("the other cluster has no replica")
+		if len(res) != 2 {
+			t.Fatalf("the other cluster has %d replicas", len(res))
 		}
-		dst.ExpectData("copy", "before", res[0].NodeName)
-		if left := cluster.Get[[]v1.Snapshot](dst, "/v1/view/snapshots"); len(left) != 0 {
-			t.Errorf("leftover snapshots: %+v", left)
+		dst.AwaitDisks("copy", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
+		dst.ExpectData("copy", "before", "n1", "n2")
+		if kept := cluster.Get[[]v1.Snapshot](dst, "/v1/view/snapshots"); len(kept) != 1 {
+			t.Errorf("snapshots: %+v", kept)
 		}
 		if status, resp := src.Call("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
 			SrcRscName: "aa",
@@ -134,7 +135,7 @@ func TestShipEncrypted(t *testing.T) {
 
 // TestShipBySchedule checks that a schedule ships snapshots to another cluster, incrementally between full
 // shipments, and that the destination keeps as many as configured. If the destination has lost the latest
-// snapshot, the next shipment is full.
+// snapshot, the next shipment is based on the one before.
 func TestShipBySchedule(t *testing.T) {
 	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
@@ -180,7 +181,7 @@ func TestShipBySchedule(t *testing.T) {
 
 		dst.Must("DELETE", "/v1/resource-definitions/copy/snapshots/"+all[len(all)-1], nil)
 		time.Sleep(10 * time.Minute)
-		if full, all = snapshots(); len(full) != 1 || len(all) != 1 {
+		if full, all = snapshots(); len(full) != 1 || len(all) != 4 {
 			t.Errorf("snapshots after deleting the latest: %v, of which %v are full", all, full)
 		}
 		time.Sleep(20 * time.Minute)

@@ -53,7 +53,7 @@ func pickNode(w *model.World, t *model.Transfer, stalled Stalled) (node, reason 
 	}
 	bestScore, onlyNode := -1, requiredNode(t, s)
 	if onlyNode == "" {
-		onlyNode = previousBackupNode(w, t, s)
+		onlyNode = baseNode(w, t, s)
 	}
 	reason = "no node has its snapshot"
 	for _, n := range s.Nodes {
@@ -93,24 +93,27 @@ func pickNode(w *model.World, t *model.Transfer, stalled Stalled) (node, reason 
 	return node, ""
 }
 
-// previousBackupNode returns the node that sent the previous backup. Only that node can send an incremental,
-// so it is worth waiting for. The result is "" if any node may send the backup.
-func previousBackupNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
-	last := LastSuccessful(w, t.Definition, t.Remote)
-	if last == nil || !t.Incremental {
+// baseNode returns the node that has the base of a backup. Only that node can send an incremental, so it is worth
+// waiting for. The result is "" if any node may send the backup.
+func baseNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
+	node := ""
+	if t.To != nil {
+		_, part := proposedBase(w, t, s, t.PreferredNode)
+		node = part.Node
+	} else if last := LastSuccessful(w, t.Definition, t.Remote); last != nil && t.Incremental {
+		node = last.Node
+	}
+	if t.PreferredNode != "" && model.Key(t.PreferredNode) != model.Key(node) {
 		return ""
 	}
-	if t.PreferredNode != "" && model.Key(t.PreferredNode) != model.Key(last.Node) {
-		return ""
-	}
-	n, onNode := s.OnNode(last.Node)
+	n, onNode := s.OnNode(node)
 	if !onNode || !isAvailable(n) || snapshotting.IsAvoided(w, s, n) {
 		return ""
 	}
 	if !w.Online(n.Node) || maxTransfersOnNode(w, n.Node) == 0 {
 		return ""
 	}
-	return last.Node
+	return node
 }
 
 // requiredNode returns the node that must send a snapshot, or "" if any node may. Without DRBD, the requested
@@ -123,41 +126,51 @@ func requiredNode(t *model.Transfer, s *model.SnapshotDefinition) string {
 	return ""
 }
 
-// setBase makes a backup an incremental of the previous backup, provided that the previous snapshot still
-// exists and has the same volumes. A chain stays on one node, because replicas differ at the block level in
-// their LUKS keys and DRBD metadata.
+// setBase makes a backup an incremental of the previous backup, or of a snapshot that another cluster has too.
 func setBase(w *model.World, t *model.Transfer) {
 	if !t.Incremental || t.Kind != model.TransferBackup {
 		return
 	}
+	s, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
 	last := LastSuccessful(w, t.Definition, t.Remote)
+	if t.To != nil {
+		if old, part := proposedBase(w, t, s, t.Node); old != nil {
+			t.Base, t.BaseBackup, t.BaseSnapshot = part.ContentID(), t.Definition+"_"+old.Name, old.Name
+		}
+		return
+	}
 	if last == nil || model.Key(last.Node) != model.Key(t.Node) || last.SnapshotUUID == t.SnapshotUUID {
 		return
 	}
-	if !sameDestination(last.To, t.To) || hasFailedVerification(w, last) {
+	if last.To != nil || hasFailedVerification(w, last) {
 		return
 	}
-	s, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
 	old, ok := w.Snapshots.Get(t.Definition, last.Snapshot)
-	if !ok || old.UUID != last.SnapshotUUID || old.Deleting != nil {
-		return
+	isOlder := ok && old.UUID == last.SnapshotUUID && snapshotting.Sequence(old) <= snapshotting.Sequence(s)
+	if isOlder && canBeBase(w, old, s, t.Node) {
+		t.Base, t.BaseBackup, t.BaseSnapshot = last.ID, last.Backup, old.Name
 	}
-	if snapshotting.Sequence(old) > snapshotting.Sequence(s) {
-		return
-	}
-	n, onNode := old.OnNode(t.Node)
-	current, _ := s.OnNode(t.Node)
+}
+
+// canBeBase reports whether a node can send the changes from old to s. A chain stays on one node, because replicas
+// differ at the block level in their LUKS keys and DRBD metadata.
+func canBeBase(w *model.World, old, s *model.SnapshotDefinition, node string) bool {
+	base, hasBase := old.OnNode(node)
+	current, _ := s.OnNode(node)
 	sameVolumes := slices.EqualFunc(old.Volumes, s.Volumes, func(a, b model.SnapshotVolume) bool {
 		return a.Number == b.Number && a.SizeKiB == b.SizeKiB
-	}) &&
-		slices.EqualFunc(n.Devices, current.Devices, func(a, b model.SnapshotDevice) bool {
-			return a.Number == b.Number && a.Source == b.Source && a.Pool == b.Pool
-		})
-	available := onNode && isAvailable(n) && n.Suspicion == ""
-	if !available || !sameVolumes || w.SnapshotLost(old, n) {
-		return
-	}
-	t.Base, t.BaseBackup, t.BaseSnapshot = last.ID, last.Backup, old.Name
+	})
+	sameDevices := slices.EqualFunc(base.Devices, current.Devices, func(a, b model.SnapshotDevice) bool {
+		// A snapshot from another cluster is of another volume; FitsBase compares the sizes.
+		isReceived := base.CopyOf != "" && a.Backup != nil
+		return a.Number == b.Number && a.Pool == b.Pool && (a.Source == b.Source || isReceived)
+	})
+	return hasBase && isIntact(w, old, base) && sameVolumes && sameDevices
+}
+
+// isIntact reports whether the part of a snapshot exists, stays, and is not suspected to have wrong data.
+func isIntact(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) bool {
+	return s.Deleting == nil && isAvailable(n) && n.Suspicion == "" && !w.SnapshotLost(s, n)
 }
 
 // hasFailedVerification reports whether a verification or restore test has failed since a backup started, in
@@ -169,17 +182,6 @@ func hasFailedVerification(w *model.World, last *model.Transfer) bool {
 		failed := t.Problem != "" && !t.Aborted
 		return failed && (t.Ended == nil || !t.Ended.Before(*cmp.Or(last.Started, &last.Requested)))
 	})
-}
-
-// sameDestination reports whether two snapshots are stored in the same place, either in a bucket or on one
-// node of another cluster. A LINSTOR cluster is always told to start from an empty volume.
-func sameDestination(a, b *model.Destination) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	sameTarget := model.Key(a.Node) == model.Key(b.Node) && model.Key(a.Definition) == model.Key(b.Definition)
-	keepsSnapshots := a.DownloadOnly && b.DownloadOnly
-	return a.Linstor == nil && sameTarget && keepsSnapshots
 }
 
 // LastSuccessful returns the successful backup with the newest data of a resource on a remote, or nil.

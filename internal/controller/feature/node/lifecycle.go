@@ -268,6 +268,9 @@ func restore(tx *model.Tx, r *route.Request, in *v1.NodeRestore) ([]v1.ApiCallRc
 	if in != nil && in.DeleteResources {
 		deleteReplicas(tx, n.Name)
 	}
+	if in != nil && in.DeleteSnapshots {
+		deleteSnapshots(tx, n.Name)
+	}
 	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,16 +10,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // evacuateSnapshots makes the snapshots on a node follow their replicas, and warns about those that cannot.
 func evacuateSnapshots(tx *model.Tx, node string) {
+	n, _ := tx.Nodes.Get(node)
+	mayFollow := !prop.IsFalse(cmp.Or(n.Props[prop.KeyEvacuateSnapshots], tx.Props()[prop.KeyEvacuateSnapshots]))
+	reason := "It has no replica to follow, or cannot be transferred"
+	if !mayFollow {
+		reason = "Property " + prop.KeyEvacuateSnapshots + " is false"
+	}
 	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
 		if snapshotting.IsTemporary(tx.World, s) {
 			continue
 		}
 		part, _ := s.OnNode(node)
-		if backingup.CanMove(tx.World, part) && hasDestination(tx.World, s) {
+		if mayFollow && backingup.CanMove(tx.World, part) && hasDestination(tx.World, s) {
 			backingup.SetMoving(tx, s, node, true)
 			tx.Note(v1.ApiCallRc{RetCode: v1.MaskInfo, ObjRefs: snapshotRefs(s, node),
 				Message: fmt.Sprintf("Snapshot '%s' of resource '%s' will follow its replica.", s.Name, s.Definition),
@@ -27,11 +35,11 @@ func evacuateSnapshots(tx *model.Tx, node string) {
 		}
 		rc := v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, ObjRefs: snapshotRefs(s, node),
 			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' remains on node '%s'.", s.Name, s.Definition, node),
-			Cause:   "It has no replica to follow, or cannot be transferred. Another node also has this snapshot.",
+			Cause:   reason + ". Another node also has this snapshot.",
 			Correction: fmt.Sprintf("Delete it on this node with 'snapshot delete %s %s -n %s'.", s.Definition,
 				s.Name, node)}
 		if isOnlyOn(tx.World, s, node) {
-			rc.Cause = "It has no replica to follow, or cannot be transferred, and no other node has its data."
+			rc.Cause = reason + ", and no other node has its data."
 			options := "--snapshot " + s.Name
 			if replica.UnreplicatedSnapshotNodes(s) != nil {
 				options += " --node " + node
@@ -42,6 +50,27 @@ func evacuateSnapshots(tx *model.Tx, node string) {
 			rc.ObjRefs[v1.RefSnapshotAlsoOn] = other
 		}
 		tx.Note(rc)
+	}
+}
+
+// deleteSnapshots deletes the snapshots on a node of which another node keeps a trusted copy.
+func deleteSnapshots(tx *model.Tx, node string) {
+	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
+		if snapshotting.IsTemporary(tx.World, s) {
+			continue
+		}
+		others := *s
+		others.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes),
+			func(n model.SnapshotNode) bool { return n.Node == node })
+		isRedundant := !isOnlyOn(tx.World, s, node) && lastingCopy(tx.World, &others) != ""
+		if isRedundant && !backingup.IsNeeded(tx.World, s, node) {
+			snapshotting.Delete(tx, s, node)
+			continue
+		}
+		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, ObjRefs: snapshotRefs(s, node),
+			Message:    fmt.Sprintf("Snapshot '%s' of resource '%s' remains on node '%s'.", s.Name, s.Definition, node),
+			Cause:      "It is in use, or no other online node has a trusted copy.",
+			Correction: fmt.Sprintf("To delete it, use 'snapshot delete %s %s -n %s'.", s.Definition, s.Name, node)})
 	}
 }
 

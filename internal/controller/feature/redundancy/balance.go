@@ -38,16 +38,22 @@ func parseSecondsOrDefault(v string) time.Duration {
 // Balance moves every stable, replicated resource toward its requested number of disks, by one disk at a time.
 func Balance(tx *model.Tx) Outcome {
 	var needs []Need
+	var clones []string
 	for d := range tx.Definitions.All {
 		wanted := countNeeds(tx.World, d)
-		if len(wanted) == 0 || !IsBalancingActive(tx.World, d) {
+		if (len(wanted) == 0 && !d.BalanceOnce) || !IsBalancingActive(tx.World, d) {
 			continue
 		}
 		if blockers, notBefore := BalanceBlockers(tx.World, d.Name); len(blockers) == 0 && !tx.Now.Before(notBefore) {
 			needs = append(needs, wanted...)
+			if len(wanted) == 0 && d.Deleting == nil {
+				clones = append(clones, d.Name)
+			}
 		}
 	}
-	return Meet(tx, needs)
+	out, spread := Meet(tx, needs), spreadOnce(tx, clones)
+	out.Log, out.IsQueued = append(out.Log, spread.Log...), out.IsQueued || spread.IsQueued
+	return out
 }
 
 // countNeeds asks for a missing disk, or to remove a surplus disk. Failed disks are left to rebuilds, and disks on

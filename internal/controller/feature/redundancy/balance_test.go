@@ -104,3 +104,29 @@ func TestBalance(t *testing.T) {
 		})
 	}
 }
+
+func TestCloneIsSpreadOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		freeKiB [4]int64
+		want    string
+	}{
+		"the fullest disk moves":   {[4]int64{8 << 26, 4 << 26, 2 << 26, 15 << 26}, "n1 n3"},
+		"no other pool is emptier": {[4]int64{8 << 26, 8 << 26, 4 << 26, 8 << 26}, " "},
+	} {
+		tx := txWithReplicas(2, 2*time.Hour, "UpToDate", func(tx *model.Tx) {
+			d, _ := tx.Definitions.Get("data")
+			clone := *d
+			clone.BalanceOnce = true
+			tx.PutDefinition(&clone)
+			for i, free := range c.freeKiB {
+				tx.SetPoolStatus(&model.PoolStatus{Node: fmt.Sprint("n", i), Pool: "pool", Known: true, FreeKiB: free,
+					TotalKiB: 1 << 30})
+			}
+		})
+		redundancy.Balance(tx)
+		d, _ := tx.Definitions.Get("data")
+		if m := d.RunningMove(); m.From.Node+" "+m.To.Node != c.want || d.BalanceOnce || d.UnmetNeed != nil {
+			t.Errorf("%s: the move is %+v; pending: %t, %+v", name, m, d.BalanceOnce, d.UnmetNeed)
+		}
+	}
+}

@@ -11,7 +11,7 @@ func allocationTable() []Property {
 			Help: "DRBD minor numbers that are allocated to new volumes"},
 		{Key: "SpecStltPortAutoRange", Constraint: portRanges(), Default: "10000-10999", in: ctrl,
 			Help:     "TCP ports for special satellites, which run on the controller host",
-			NoEffect: "It has no effect: no ports are allocated from this range."},
+			NoEffect: "It has no effect: special satellites run inside the controller, and need no port."},
 		{Key: "SnapshotShipping/TcpPortRange", Constraint: portRanges(), Default: "12000-12999", in: ctrl,
 			Help: "TCP ports on which satellites receive snapshots"},
 		{Key: "PeerSlotsNewResource", Constraint: between(1, 31), Default: "7", in: ctrl | rscDefOrGroup,

@@ -1,5 +1,13 @@
 package prop
 
+// Keys of the properties that place snapshots and what is restored from them.
+const (
+	KeyCopyAllSnapshots    = "CopyAllSnaps"
+	KeyEvacuateSnapshots   = "CopyAllSnapsOnEvacuate"
+	KeyBalanceAfterRestore = "Snapshot/BalanceAfterRestore"
+	KeyBalanceAfterClone   = "Clone/BalanceAfterClone"
+)
+
 // autoSnapshotTable returns the settings for automatic snapshots.
 func autoSnapshotTable() []Property {
 	return []Property{
@@ -23,12 +31,10 @@ func autoSnapshotTable() []Property {
 		},
 		{Key: "AutoSnapshot/NextAutoId", Constraint: integer(), in: ctrl | rscDefOrGroup,
 			Help: "Number of the next automatic snapshot"},
-		{Key: "CopyAllSnaps", Constraint: trueFalse(), in: ctrl | rscDefOrGroup,
-			Help:     "Whether existing snapshots are copied to new replicas",
-			NoEffect: "It has no effect: snapshots stay on the nodes that took them."},
-		{Key: "CopyAllSnapsOnEvacuate", Constraint: trueFalse(), Default: "true", in: ctrl | node,
-			Help:     "Whether snapshots are moved when a node is evacuated",
-			NoEffect: "It has no effect: snapshots stay on the nodes that took them."},
+		{Key: KeyCopyAllSnapshots, Constraint: trueFalse(), in: ctrl | rscDefOrGroup,
+			Help: "Whether existing snapshots are copied to new replicas"},
+		{Key: KeyEvacuateSnapshots, Constraint: trueFalse(), Default: "true", in: ctrl | node,
+			Help: "Whether snapshots are moved when a node is evacuated"},
 		{
 			Key:        "Snapshot/MaxPause",
 			Constraint: between(1, 60),
@@ -47,12 +53,10 @@ func autoSnapshotTable() []Property {
 				"LVM and DRBD 9.3 freeze them regardless of this setting",
 		},
 		{
-			Key:        "Snapshot/BalanceAfterRestore",
+			Key:        KeyBalanceAfterRestore,
 			Constraint: trueFalse(),
 			in:         ctrl | rscDefOrGroup,
-			Help: "Whether a restored resource gets an extra replica, " +
-				"so that balancing can move it off full nodes",
-			NoEffect: "It has no effect: a restore adds no extra replica.",
+			Help:       "Whether balancing moves one replica of a restored resource to an emptier pool",
 		},
 	}
 }

@@ -25,7 +25,7 @@ func backupTable() []Property {
 	return []Property{
 		{Key: "BackupShipping/BackupTimeout", Constraint: integer(), Default: "5", Unit: "seconds", in: ctrl,
 			Help:     "Timeout for listing and deleting backups on a remote",
-			NoEffect: "It has no effect: the timeouts for remotes are not configurable."},
+			NoEffect: "It has no effect: a listing may take four minutes, and a slow remote delays nothing else."},
 		{Key: "BackupShipping/S3KeySuffix", in: ctrl,
 			Help: "Suffix of backup names that distinguishes clusters sharing a bucket"},
 		{Key: "BackupShipping/AllowForceRestore", Constraint: trueFalse(), Default: "false", in: ctrl | rscDefOrGroup,
@@ -45,7 +45,7 @@ func backupTable() []Property {
 			Unit:       "milliseconds",
 			in:         ctrl | node | rscDefOrGroup,
 			Help:       "How long the receiving cluster waits for the first connection; -1 waits forever",
-			NoEffect:   "It has no effect: the timeouts for shipping are not configurable.",
+			NoEffect:   "It has no effect: the receiving node connects to the sender, so it has nothing to wait for.",
 		},
 		{
 			Key:        "BackupShipping/L2LSkipWaitForStart",
@@ -53,7 +53,7 @@ func backupTable() []Property {
 			Default:    "false",
 			in:         ctrl | node | rscDefOrGroup,
 			Help:       "Whether the request returns as soon as the snapshot is taken, before it is shipped",
-			NoEffect:   "It has no effect: it does not change when the request returns.",
+			NoEffect:   "It has no effect: the request always returns once the snapshot is taken.",
 		},
 		{Key: "BackupShipping/MaxConcurrentBackupsPerNode", Constraint: integer(), Default: "3", in: ctrl | node,
 			Help: "Maximum number of backups that a node ships concurrently; a negative number means no limit"},

@@ -12,10 +12,9 @@ func cloneTable() []Property {
 			Default:    "64k",
 			in:         ctrl | poolDef | rscDefOrGroup,
 			Help:       "Block size when a volume is copied with dd",
-			NoEffect:   "It has no effect: the block size for copying is not configurable.",
+			NoEffect:   "It has no effect: copies do not use dd, and skip unallocated blocks.",
 		},
-		{Key: "Clone/BalanceAfterClone", Constraint: trueFalse(), in: ctrl | rscDefOrGroup,
-			Help:     "Whether a clone gets an extra replica, so that balancing can move it off full nodes",
-			NoEffect: "It has no effect: use --target-nodes to place a clone."},
+		{Key: KeyBalanceAfterClone, Constraint: trueFalse(), in: ctrl | rscDefOrGroup,
+			Help: "Whether balancing moves one replica of a clone to an emptier pool"},
 	}
 }

@@ -84,8 +84,9 @@ func driverTable() []Property {
 			Help:     "How long the output of lvs and vgs is cached",
 			NoEffect: "It has no effect: the satellite decides when to scan its pools."},
 		{Key: "StorDriver/DMStats", Constraint: trueFalse(), in: ctrl,
-			Help:     "Whether dmstats regions are created for new LVM volumes",
-			NoEffect: "It has no effect: no dmstats regions are created."},
+			Help: "Whether dmstats regions are created for new LVM volumes",
+			NoEffect: "It has no effect: the satellite collects I/O statistics of every volume by itself; see " +
+				"'holdfast top'."},
 		{
 			Key:        "StorDriver/WaitTimeoutAfterCreate",
 			Constraint: pattern(`[0-9]+`, "an integer"),
@@ -116,7 +117,7 @@ func zfsTable() []Property {
 			in:         ctrl | rscDefOrGroup,
 			Help: "Whether a rollback uses zfs rollback, a clone of the snapshot, " +
 				"or the first of the two that is possible",
-			NoEffect: "It has no effect: the rollback method cannot be chosen.",
+			NoEffect: "It has no effect: a rollback always uses a clone, which keeps the newer snapshots.",
 		},
 		{
 			Key:        "StorDriver/Zfs/DeleteStrategy",

@@ -12,7 +12,7 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() operation.Workflow {
-	return operation.Workflow{Name: "ship backups", Advance: startMoves, DependsOnOnline: true, Waits: waits,
+	return operation.Workflow{Name: "ship backups", Advance: advance, DependsOnOnline: true, Waits: waits,
 		Kinds: kinds()}
 }
 

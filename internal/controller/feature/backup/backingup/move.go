@@ -72,16 +72,21 @@ func isBusy(w *model.World, d *model.Definition, s *model.SnapshotDefinition, n 
 	if !isLeaving || !w.Online(n.Node) || d.Deleting != nil {
 		return true
 	}
+	return isTransferring(w, d) || IsNeeded(w, s, n.Node)
+}
+
+// isTransferring reports whether a snapshot of a definition is being moved or copied.
+func isTransferring(w *model.World, d *model.Definition) bool {
 	for t := range w.Transfers.Under(d.Name) {
 		if t.Kind == model.TransferMove {
 			return true
 		}
 	}
-	return isNeeded(w, s, n.Node)
+	return false
 }
 
-// isNeeded reports whether a restore, a rollback or a backup relies on the part of a snapshot.
-func isNeeded(w *model.World, s *model.SnapshotDefinition, node string) bool {
+// IsNeeded reports whether a restore, a rollback or a backup relies on the part of a snapshot.
+func IsNeeded(w *model.World, s *model.SnapshotDefinition, node string) bool {
 	_, isRestoring := restoring.ReplicaInProgress(w, s, node)
 	d, ok := w.Definitions.Get(s.Definition)
 	isRollingBack := ok && d.Rollback != nil
@@ -106,26 +111,35 @@ func destination(tx *model.Tx, s *model.SnapshotDefinition, from model.SnapshotN
 		if m := d.RunningMove(); m.From.Node == from.Node && m.To.Node != r.Node {
 			continue
 		}
-		_, hasSnapshot := s.OnNode(r.Node)
-		isReady := replica.HasActiveDisk(r) && len(r.Volumes) > 0 && replica.IsUpToDate(tx.World, r)
-		if hasSnapshot || !isReady || replica.IsNodeVacating(tx.World, r.Node) {
+		if _, hasSnapshot := s.OnNode(r.Node); hasSnapshot || !isReady(tx.World, r) {
 			continue
 		}
-		part := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: from.Stack, PeerSlots: from.PeerSlots,
-			Created: from.Created, Suspicion: from.Suspicion}
-		for _, dev := range from.Devices {
-			v, has := r.Volume(dev.Number)
-			if !has {
-				v = r.Volumes[0] // the volume was deleted after the snapshot
-			}
-			dev.UUID, dev.Pool = tx.NewUUID(), v.Pool
-			part.Devices = append(part.Devices, dev)
-		}
-		if CanMove(tx.World, part) {
+		if part := partFor(tx, r, from); CanMove(tx.World, part) {
 			return part, true
 		}
 	}
 	return model.SnapshotNode{}, false
+}
+
+// isReady reports whether a replica's node can receive snapshots.
+func isReady(w *model.World, r *model.Resource) bool {
+	hasData := replica.HasActiveDisk(r) && len(r.Volumes) > 0 && replica.IsUpToDate(w, r)
+	return hasData && !replica.IsNodeVacating(w, r.Node)
+}
+
+// partFor returns a new part with the content of from, in the pools of a replica.
+func partFor(tx *model.Tx, r *model.Resource, from model.SnapshotNode) model.SnapshotNode {
+	part := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: from.Stack, PeerSlots: from.PeerSlots,
+		Created: from.Created, Suspicion: from.Suspicion, CopyOf: from.ContentID()}
+	for _, dev := range from.Devices {
+		v, has := r.Volume(dev.Number)
+		if !has {
+			v = r.Volumes[0] // the volume was deleted after the snapshot
+		}
+		dev.UUID, dev.Pool = tx.NewUUID(), v.Pool
+		part.Devices = append(part.Devices, dev)
+	}
+	return part
 }
 
 // MoveVolumes returns the volumes of the job for either transfer of a move.
@@ -199,14 +213,18 @@ func FinishMove(tx *model.Tx, receiver *model.Transfer) {
 		Fail(tx, receiver, "its snapshot was deleted", false) // an earlier failure of the sender takes precedence
 		return
 	}
-	if isNeeded(tx.World, s, sender.Node) {
+	if IsNeeded(tx.World, s, sender.Node) {
 		return // the receiver's next report repeats this
 	}
 	tx.DeleteTransfer(receiver)
 	tx.DeleteTransfer(sender)
 	next := *s
 	next.Nodes = append(slices.Clone(s.Nodes), *sender.NewPart)
-	snapshotting.Delete(tx, &next, sender.Node)
+	if sender.KeepsSource {
+		tx.PutSnapshot(&next)
+	} else {
+		snapshotting.Delete(tx, &next, sender.Node)
+	}
 	stopMoving(tx, sender)
 }
 
@@ -250,8 +268,11 @@ func deleteNewPart(tx *model.Tx, t *model.Transfer) {
 // stopMoving ends the operation of a move. Unless its sender was restarted, a failed move is repeated only by
 // another evacuation request.
 func stopMoving(tx *model.Tx, sender *model.Transfer) {
-	if s, ok := tx.Snapshots.Get(sender.Definition, sender.Snapshot); ok {
+	if s, ok := tx.Snapshots.Get(sender.Definition, sender.Snapshot); ok && !sender.KeepsSource {
 		SetMoving(tx, s, sender.PreferredNode, sender.Retries > 0)
+	}
+	if sender.Retries == 0 {
+		replica.ForgetWantedSnapshot(tx, sender.Definition, sender.NewPart.Node, sender.SnapshotUUID)
 	}
 	End(tx, sender)
 }

@@ -18,7 +18,8 @@ func kinds() (out []operation.Kind) {
 		model.TransferRestoreTest, model.TransferDelete, model.TransferMove} {
 		out = append(out, operation.Kind{Name: kindName(k), Step: step, Undo: undo, Cancel: cancel, Phase: phase})
 	}
-	return append(out, batchKind())
+	copying := operation.Kind{Name: kindSnapshotCopy, Step: step, Undo: undo, Cancel: cancel, Phase: phase}
+	return append(out, copying, batchKind())
 }
 
 // kindName returns the kind of the operation that belongs to a kind of transfer.
@@ -53,6 +54,9 @@ func Start(tx *model.Tx, t *model.Transfer) {
 		// The other kinds have the alert "backup", which lasts until the next success.
 		NoAlert: t.Kind != model.TransferRestore && t.Kind != model.TransferDelete && t.Kind != model.TransferMove,
 	}
+	if t.KeepsSource {
+		op.Kind = kindSnapshotCopy
+	}
 	if t.Phase == model.TransferPreparing {
 		op.Effect = model.EffectTakeSnapshots
 	}
@@ -85,13 +89,16 @@ func End(tx *model.Tx, t *model.Transfer) {
 	if t.Kind == model.TransferDelete {
 		message = "Not all backups were deleted."
 	}
-	command := "the command"
+	fix := "Fix the cause and repeat the command."
 	if t.Kind == model.TransferMove {
 		message = "Snapshot '" + t.Snapshot + "' of resource '" + t.Definition + "' was not moved."
-		command = "'node evacuate " + t.PreferredNode + "'"
+		fix = "Fix the cause and repeat 'node evacuate " + t.PreferredNode + "'."
+	}
+	if t.KeepsSource {
+		message, fix = copyFailure(t), "The other nodes still have it. Take a new snapshot, which includes that node."
 	}
 	operation.End(tx, t.Operation, apierror.New(v1.FailUnknownError, "%s", message).Because("%s", t.Problem).
-		Fix("Fix the cause and repeat %s.", command).Ref("Remote", t.Remote))
+		Fix("%s", fix).Ref("Remote", t.Remote))
 }
 
 // step queues a backup once its snapshot has been taken. The later phases need the remote and the node.
@@ -177,6 +184,7 @@ func SetShippingStatus(tx *model.Tx, t *model.Transfer, status string) {
 	if t.Schedule != "" {
 		next.Props[prefix+KeySchedule] = t.Schedule
 	}
+	delete(next.Props, prefix+KeyBase) // of an earlier attempt
 	if t.BaseSnapshot != "" {
 		next.Props[prefix+KeyBase] = t.BaseSnapshot
 	}

@@ -82,6 +82,10 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 		return s.advanceLinstorSend(ctx, t, rep)
 	}
 	if !t.To.Accepted {
+		if !backup.FitsBase(s.cfg.Engine.World(), t, rep) {
+			s.restartWithoutBase(ctx, t)
+			return nil
+		}
 		req, err := backup.ReceiveRequest(s.cfg.Engine.World(), t, rep, time.Now(), entropy.Bytes)
 		if err != nil {
 			return err
@@ -95,10 +99,7 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 			return nil
 		}
 		if (errors.Is(err, ErrNoBase) || errors.Is(err, ErrLinstor)) && t.Base != "" {
-			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-				backup.RestartAsFull(tx, t)
-				return nil
-			})
+			s.restartWithoutBase(ctx, t)
 			return nil
 		} else if err != nil {
 			return err
@@ -122,6 +123,13 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 		s.applyRetention(ctx, t)
 	}
 	return nil
+}
+
+func (s *Runner) restartWithoutBase(ctx context.Context, t *model.Transfer) {
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.RestartWithoutBase(tx, t)
+		return nil
+	})
 }
 
 // handleClusterError aborts a transfer if the other cluster rejected it or has been unreachable for too long.

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // WarnGroupMismatch adds a warning if a resource that is created from a snapshot does not get the storage
@@ -43,4 +45,18 @@ func GroupPools(g *model.Group) []string {
 		return []string{g.Props[model.KeyPool]}
 	}
 	return g.Filter.StoragePoolList
+}
+
+// requestBalancing marks a new resource whose properties ask for that, unless the user has chosen its nodes.
+func requestBalancing(tx *model.Tx, in Request) {
+	d, _ := tx.Definitions.Get(in.To.Name)
+	key := prop.KeyBalanceAfterRestore
+	if d.Clone != nil {
+		key = prop.KeyBalanceAfterClone
+	}
+	if value, _ := tx.Prop(d, key); prop.IsTrue(value) && len(in.Nodes) == 0 && replica.IsReplicated(d) {
+		next := *d
+		next.BalanceOnce = true
+		tx.PutDefinition(&next)
+	}
 }

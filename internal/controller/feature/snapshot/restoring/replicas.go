@@ -97,6 +97,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 		}
 		out = append(out, rcs...)
 	}
+	requestBalancing(tx, in)
 	if source, ok := tx.Definitions.Get(s.Definition); ok && model.Key(source.Group) != model.Key(d.Group) {
 		for r := range tx.Resources.Under(d.Name) {
 			for _, v := range r.Volumes {
