@@ -2,6 +2,7 @@ package lvm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -41,7 +42,13 @@ func (*Provider) Plan(
 		if pool.Props[link.KeyExternalLocking] != "" && state.Err != nil {
 			return nil, state.Err
 		}
-		steps = append(steps, activateStep(b, want))
+		activate := activateStep(b, want)
+		if state.Degraded != "" && have.Fault == "" && b.thinPool != "" {
+			// LVM does not see that the RAID below a thin pool still has all data.
+			argv := activate.Cmd.Argv
+			activate.Cmd.Argv = slices.Insert(argv, len(argv)-1, "--activationmode", "partial")
+		}
+		steps = append(steps, activate)
 	}
 	if have.Notes[noteNoNode] != "" && have.Notes[noteSuspended] == "" {
 		steps = append(steps, restoreNodeStep(b, want.Name))

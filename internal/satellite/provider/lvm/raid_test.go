@@ -90,3 +90,14 @@ func TestHealthOfRAID(t *testing.T) {
 		}
 	}
 }
+
+func TestThinVolumeIsActivatedOnADegradedRAID(t *testing.T) {
+	want := provider.Volume{UUID: uuidA, Name: "vol", SizeKiB: 4096}
+	for fault, isPartial := range map[string]bool{"": true, "too many disks are missing": false} {
+		have := &provider.ObservedDevice{UUID: uuidA, Name: "vol", SizeKiB: 4096, Fault: fault}
+		plan := plantest.FormatPlan(lvm.New().Plan(thinPool(), provider.PoolState{Degraded: "a disk"}, want, have))
+		if strings.Contains(plan, "--activationmode partial") != isPartial {
+			t.Errorf("with the fault %q:\n%s", fault, plan)
+		}
+	}
+}
