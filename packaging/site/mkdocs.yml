@@ -69,6 +69,7 @@ nav:
       - operations/maintenance.md
       - operations/long-running.md
       - operations/replace-disk.md
+      - operations/raid.md
       - operations/replace-node.md
       - operations/upgrades.md
       - operations/controller-ha.md
@@ -92,6 +93,7 @@ nav:
       - howto/split-brain.md
       - howto/snapshots.md
       - howto/backups.md
+      - howto/second-site.md
       - howto/protect-backups.md
       - howto/snapshot-hooks.md
       - howto/s3.md

@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -78,4 +79,45 @@ echo $$ >/sys/fs/cgroup/cgroup.procs`)
 		got := limits()
 		return got == "", got
 	})
+}
+
+// limitsThroughDRBD measures the limits with fio on the DRBD device of a diskful and of a diskless node. fio verifies
+// what it has written.
+func limitsThroughDRBD(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := twoReplicasAndClient(ctx, t, l)
+	noError(t, l.AddPackages(ctx, "fio"))
+	shellOnAll(ctx, t, l, "mkdir -p /sys/fs/cgroup/load && echo +io >/sys/fs/cgroup/cgroup.subtree_control")
+	dev := c.device(ctx, t, l.Node(1), "vol")
+	const limitKiB = 512
+	for _, key := range []string{"sys/fs/blkio_throttle_write", "sys/fs/blkio_throttle_read"} {
+		c.runCLI(ctx, t, "resource-definition", "set-property", "vol", key, strconv.Itoa(limitKiB<<10))
+	}
+	for _, n := range l.Nodes()[:2] {
+		c.awaitScript(ctx, t, n, "the limits", "grep 'rbps=[0-9]* wbps=[0-9]' /sys/fs/cgroup/load/io.max")
+		write, read := measureKiBPerSecond(ctx, t, n, dev)
+		if max(write, read) > limitKiB*5/4 {
+			t.Errorf("%s writes %d and reads %d KiB/s, with a limit of %d", n.Name(), write, read, limitKiB)
+		}
+	}
+	for _, key := range []string{"sys/fs/blkio_throttle_write", "sys/fs/blkio_throttle_read"} {
+		c.runCLI(ctx, t, "resource-definition", "set-property", "vol", key, "")
+	}
+	for _, n := range l.Nodes()[:2] {
+		c.awaitScript(ctx, t, n, "no limits", "! grep 'bps=[0-9]' /sys/fs/cgroup/load/io.max")
+		if write, read := measureKiBPerSecond(ctx, t, n, dev); min(write, read) < 2*limitKiB {
+			t.Errorf("%s is too slow without a limit to show its effect: %d and %d KiB/s", n.Name(), write, read)
+		}
+	}
+}
+
+func measureKiBPerSecond(ctx context.Context, t *testing.T, n *vm.Node, dev string) (write, read int) {
+	t.Helper()
+	out := mustShell(ctx, t, n, `echo $$ >/sys/fs/cgroup/load/cgroup.procs; cd /run
+fio --name=load --filename=`+dev+` --rw=write --bs=64k --size=6m --direct=1 --ioengine=libaio --iodepth=4 \
+	--verify=crc32c --output-format=json | jq -r '.jobs[0] | "\(.write.bw) \(.read.bw)"'`)
+	if _, err := fmt.Sscan(out, &write, &read); err != nil {
+		t.Fatalf("cannot read fio's result %q: %v", out, err)
+	}
+	t.Logf("%s writes %d and reads %d KiB/s", n.Name(), write, read)
+	return write, read
 }

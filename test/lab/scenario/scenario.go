@@ -44,6 +44,8 @@ func All() []Scenario {
 		{Name: "holdfast/one-host-disk", Modules: drbd, Targets: release, Run: oneHostDisk},
 		{Name: "holdfast/how-to-guides", Modules: drbd, Targets: release, Unbounded: true, Run: howToGuides},
 		{Name: "holdfast/device-pools", Binaries: true, Run: devicePools},
+		{Name: "holdfast/raid-pools", Binaries: true, Run: raidPools},
+		{Name: "holdfast/raid-levels", Nodes: 1, Binaries: true, Run: stripedRAID},
 		{Name: "holdfast/zfs-pools", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsPools},
 		{Name: "holdfast/zfs-shipped", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsShipped},
 		{Name: "holdfast/power-off-of-one-node", Binaries: true, Run: powerOffOne},
@@ -99,7 +101,8 @@ func All() []Scenario {
 		{Name: "replicated/controller-disk-wiped", Modules: drbd, Binaries: true, Run: controllerDiskWiped},
 		{Name: "replicated/old-database", Nodes: 4, Modules: drbd, Binaries: true, Run: oldDatabase},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
-	}, zoneScenarios(drbd), featureScenarios(drbd), snapshotScenarios(drbd), gatewayScenarios(drbd))
+	}, zoneScenarios(drbd), networkScenarios(drbd), featureScenarios(drbd), snapshotScenarios(drbd),
+		gatewayScenarios(drbd))
 }
 
 func featureScenarios(drbd []string) []Scenario {
@@ -107,6 +110,7 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "backups/node-killed-in-the-middle", Modules: drbd, Binaries: true, Run: backupUnderLoad},
 		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},
 		{Name: "backups/to-another-cluster", Nodes: 2, Modules: drbd, Binaries: true, Run: backupToAnotherCluster},
+		{Name: "backups/second-site", Nodes: 2, Modules: drbd, Binaries: true, Run: secondSite},
 		{Name: "backups/restore-all", Nodes: 2, Modules: drbd, Binaries: true, Run: restoreEverything},
 		{Name: "backups/incremental-reads", Nodes: 2, Modules: drbd, Binaries: true, Run: incrementalReads},
 		{Name: "monitoring/latency-source", Nodes: 2, Modules: drbd, Binaries: true, Run: findLatencySource},
@@ -129,6 +133,8 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "layers/nvme", Binaries: true, Run: nvmeLayer},
 		{Name: "layers/adopt-from-linstor", Nodes: 2, Binaries: true, Run: adoptLayers},
 		{Name: "layers/filesystem-qos", Modules: drbd, Binaries: true, Run: fileSystemAndLimits},
+		{Name: "layers/qos-through-drbd", Modules: drbd, Binaries: true, Run: limitsThroughDRBD},
+		{Name: "replicated/mixed-pools", Modules: drbd, Binaries: true, Run: mixedPools},
 		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
 		{Name: "replicated/day0-sync", Nodes: 2, Modules: drbd, Binaries: true, Run: day0Sync},
 		{Name: "replicated/day0-sync-faults", Nodes: 3, Modules: drbd, Binaries: true, Run: day0SyncFaults},

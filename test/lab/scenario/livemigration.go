@@ -1,0 +1,119 @@
+package scenario
+
+import (
+	"context"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// migration is a virtual machine that moves with its disk "vol". Both nodes have the device open.
+type migration struct {
+	regions
+	c              cluster
+	source, target *vm.Node
+}
+
+// startMigration opens the device on the source, and then on the target as a hypervisor's driver would.
+func (c cluster) startMigration(ctx context.Context, t *testing.T, r regions, source, target *vm.Node) migration {
+	t.Helper()
+	noError(t, r.open(ctx, source))
+	r.write(ctx, t, source, 0)
+	c.awaitOutput(ctx, t, "InUse", "resource", "list", "-r", "vol", "-n", source.Name())
+	c.runCLI(ctx, t, "resource", "make-available", target.Name(), "vol", "--auto-manage-dual-primary")
+	noError(t, r.open(ctx, target))
+	return migration{r, c, source, target}
+}
+
+// end closes the device on one of the two nodes, which must then be unable to open it again.
+func (m migration) end(ctx context.Context, t *testing.T, n *vm.Node) {
+	t.Helper()
+	m.close(ctx, t, m.c, n)
+	m.c.await(ctx, t, "the end of the migration", func() (bool, string) {
+		out, err := m.c.client(ctx, "resource", "unmake-available", n.Name(), "vol")
+		return err == nil, out
+	})
+	if _, err := n.Shell(ctx, "dd if=/dev/null of="+m.device+" conv=nocreat,notrunc"); err == nil {
+		t.Errorf("%s can still open the device after the migration", n.Name())
+	}
+}
+
+// liveMigration moves a virtual machine between two disks and then to a diskless node, with a restart of all daemons
+// while both nodes have the device open.
+func liveMigration(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := twoReplicasAndClient(ctx, t, l)
+	r := c.newRegions(ctx, t, l.Node(2))
+	for _, nodes := range [][2]int{{2, 3}, {3, 1}} {
+		m := c.startMigration(ctx, t, r, l.Node(nodes[0]), l.Node(nodes[1]))
+		m.write(ctx, t, m.source, 1)
+		m.check(ctx, t, m.target)
+		third := l.Node(6 - nodes[0] - nodes[1])
+		if r.open(ctx, third) == nil {
+			t.Fatalf("%s could open the device as a third node", third.Name())
+		}
+		if out, err := c.client(ctx, "resource", "unmake-available", m.source.Name(), "vol"); err == nil {
+			t.Errorf("the migration was ended while its source has the device open:\n%s", out)
+		}
+		noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+		for _, n := range l.Nodes() {
+			noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
+		}
+		c.startDaemons(ctx, t)
+		c.awaitOnline(ctx, t)
+		m.write(ctx, t, m.target, 2)
+		m.check(ctx, t, m.source)
+		m.end(ctx, t, m.source)
+		m.write(ctx, t, m.target, 3)
+		m.close(ctx, t, c, m.target)
+	}
+	r.check(ctx, t, l.Nodes()...)
+}
+
+// migrationLosesNode cuts the power of the target during one migration, and of the source during another.
+func migrationLosesNode(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := twoReplicasAndClient(ctx, t, l)
+	r := c.newRegions(ctx, t, l.Node(2))
+	two, three := l.Node(2), l.Node(3)
+	for _, nodes := range []struct{ lost, survivor *vm.Node }{{three, two}, {two, three}} {
+		m := c.startMigration(ctx, t, r, two, three)
+		m.write(ctx, t, nodes.lost, 1)
+		c.powerCut(ctx, t, nodes.lost, func() {
+			m.write(ctx, t, nodes.survivor, 2)
+			m.check(ctx, t, nodes.survivor)
+		})
+		c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
+		c.runCLI(ctx, t, "resource", "unmake-available", nodes.lost.Name(), "vol")
+		m.close(ctx, t, c, nodes.survivor)
+		r.check(ctx, t, l.Nodes()...)
+	}
+}
+
+// migrationLosesLink cuts only the link between the two Primaries, so that both still reach the third node. The
+// source keeps writing, and the virtual machine may continue on the target at any time. The target must therefore
+// never read data that is older than a write that the source has acknowledged.
+func migrationLosesLink(setUp func(context.Context, *testing.T, *vm.Lab) cluster, third string) Scenario {
+	run := func(ctx context.Context, t *testing.T, l *vm.Lab) {
+		c := setUp(ctx, t, l)
+		m := c.startMigration(ctx, t, c.newRegions(ctx, t, l.Node(2)), l.Node(2), l.Node(3))
+		m.write(ctx, t, m.source, 1)
+		noError(t, l.Partition(ctx, 2, 3))
+		const patienceSeconds = 60
+		isAcknowledged := m.tryWrite(ctx, t, m.source, 1, patienceSeconds)
+		got := m.read(ctx, t, m.target, 1, patienceSeconds/4)
+		for _, n := range l.Nodes() {
+			t.Log(mustShell(ctx, t, n, "drbdsetup status vol --verbose"))
+		}
+		if !isAcknowledged {
+			t.Error("the source cannot write, although only the link to the target has failed")
+		} else if got != "" && got != m.sums[1] {
+			t.Error("the target reads old data")
+		}
+		noError(t, l.Heal(ctx))
+		m.end(ctx, t, m.target)
+		c.awaitDisks(ctx, t, "vol", third, upToDate, upToDate)
+		m.write(ctx, t, m.source, 2)
+		m.close(ctx, t, c, m.source)
+		m.check(ctx, t, l.Nodes()...)
+	}
+	return Scenario{Name: "migration/link-lost-beside-" + third, Run: run}
+}
