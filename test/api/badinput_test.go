@@ -312,9 +312,9 @@ func TestBadPoolsAreRejected(t *testing.T) {
 			{"relative device", "POST", "/v1/physical-storage/n1", `{"provider_kind":"LVM","device_paths":["sdb"]}`,
 				500, v1.FailInvalidRequest, []string{"device_paths", "sdb"}},
 			{
-				"RAID level", "POST", "/v1/physical-storage/n1",
-				`{"provider_kind":"LVM","device_paths":["/dev/sdb"],"raid_level":"RAID5"}`, 500, v1.FailInvalidRequest,
-				[]string{"raid_level", "RAID5"},
+				"self-encrypting drive", "POST", "/v1/physical-storage/n1",
+				`{"provider_kind":"LVM","device_paths":["/dev/sdb"],"sed":true}`, 500, v1.FailInvalidRequest,
+				[]string{"sed"},
 			},
 		})
 	})

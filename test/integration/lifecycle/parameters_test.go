@@ -42,8 +42,6 @@ func TestIgnoredParametersAreReported(t *testing.T) {
 			{clustertest.BackupsPath + "/restore?dry_run=true",
 				v1.BackupRestore{LastBackup: b.ID, TargetRscName: "ee", NodeName: "n3", ForceMvRscGrp: true},
 				"'force_mv_rsc_grp' has no effect"},
-			{"/v1/resource-definitions/aa/resources/n3/make-available",
-				v1.ResourceMakeAvailable{CopyAllSnaps: true}, "'copy_all_snaps' has no effect"},
 			{"/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: ignored}, noEffect},
 			{"/v1/resource-groups", v1.ResourceGroup{Name: "gg", Props: ignored}, noEffect},
 			{"/v1/resource-definitions", v1.ResourceDefinitionCreate{

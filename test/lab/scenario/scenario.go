@@ -52,6 +52,12 @@ func All() []Scenario {
 		{Name: "holdfast/power-off-of-all-nodes", Binaries: true, Run: powerOffAll},
 		{Name: "holdfast/foreign-objects-untouched", Binaries: true, Run: foreignUntouched},
 		{Name: "holdfast/clock-and-volume-group", Binaries: true, Run: clockAndGroup},
+	}, replicatedScenarios(drbd), zoneScenarios(drbd), networkScenarios(drbd), featureScenarios(drbd),
+		snapshotScenarios(drbd), gatewayScenarios(drbd))
+}
+
+func replicatedScenarios(drbd []string) []Scenario {
+	return []Scenario{
 		{Name: "replicated/failover", Modules: drbd, Binaries: true, Run: failover},
 		{Name: "replicated/quorum-lost-and-regained", Modules: drbd, Binaries: true, Run: quorumLost},
 		{Name: "replicated/quorum-loss-reported", Modules: drbd, Binaries: true, Run: quorumLossReported},
@@ -101,8 +107,7 @@ func All() []Scenario {
 		{Name: "replicated/controller-disk-wiped", Modules: drbd, Binaries: true, Run: controllerDiskWiped},
 		{Name: "replicated/old-database", Nodes: 4, Modules: drbd, Binaries: true, Run: oldDatabase},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
-	}, zoneScenarios(drbd), networkScenarios(drbd), featureScenarios(drbd), snapshotScenarios(drbd),
-		gatewayScenarios(drbd))
+	}
 }
 
 func featureScenarios(drbd []string) []Scenario {

@@ -93,7 +93,7 @@ func TestInfos(t *testing.T) {
 	if _, ok := Infos(Node)["NodeUname"]; ok {
 		t.Error("Infos lists a read-only key")
 	}
-	if got := Infos(Controller)["ExtCmdWaitTimeout"].Info; !strings.HasPrefix(got, "It has no effect") {
-		t.Errorf("ExtCmdWaitTimeout is %s", got)
+	if got := Infos(Controller)["ExtCmd/KillTimeout"].Info; !strings.HasPrefix(got, "It has no effect") {
+		t.Errorf("ExtCmd/KillTimeout is %s", got)
 	}
 }

@@ -1,6 +1,7 @@
 package prop
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -32,7 +33,8 @@ func TestNoPropertyIsIgnored(t *testing.T) {
 		passed := slices.ContainsFunc(passThroughNamespaces, func(ns string) bool {
 			return strings.HasPrefix(p.Key, ns)
 		})
-		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.containsKey(p.Key) }) {
+		stored := cmp.Or(p.ReplacedBy, p.Key)
+		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.containsKey(stored) }) {
 			t.Errorf("no code reads %s: implement it, set NoEffect, or add it to passThroughNamespaces", p.Key)
 		}
 	}
@@ -40,8 +42,8 @@ func TestNoPropertyIsIgnored(t *testing.T) {
 
 func TestPropertiesWithoutEffectWarn(t *testing.T) {
 	for key, value := range map[string]string{
-		"ExtCmd/KillTimeout": "1", "ExtCmdWaitTimeout": "1", "StorDriver/DMStats": "true", "NetCom/Plain/Port": "1",
-		"Autoplacer/Weights/Misspelled": "1", "CopyAllSnaps": "true",
+		"ExtCmd/KillTimeout": "1", "StorDriver/DMStats": "true", "NetCom/Plain/Port": "1",
+		"Autoplacer/Weights/Misspelled": "1",
 	} {
 		next, changes, f := Modify(Controller, nil, map[string]string{key: value}, nil, nil)
 		if f != nil || len(next) != 1 {

@@ -49,12 +49,8 @@ func TestModifyConvertsFormerNames(t *testing.T) {
 	if f != nil || next["ExtCmd/WaitTimeout"] != "5000" || len(next) != 1 {
 		t.Fatal(next, f)
 	}
-	if len(changes) != 2 {
-		t.Fatalf("got changes %+v, want 2", changes)
-	}
-	if changes[0].RC().RetCode != v1.WarnDeprecated || changes[0].RC().Correction == "" ||
-		changes[1].Key != "ExtCmd/WaitTimeout" {
-		t.Errorf("%+v", changes)
+	if len(changes) != 1 || changes[0].Op != Set || changes[0].Key != "ExtCmd/WaitTimeout" {
+		t.Errorf("got changes %+v, want the current name to be set", changes)
 	}
 	next, _, f = Modify(Controller, next, nil, []string{"ExtCmdWaitTimeout"}, nil)
 	if f != nil || len(next) != 0 {
