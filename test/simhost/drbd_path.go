@@ -39,3 +39,16 @@ func (r *drbdRes) pathConflict(p drbdPath) string {
 	}
 	return ""
 }
+
+// refusesPaths reports whether changing to the given paths would delete the established one. drbdadm disconnects
+// first only if the connection has a single path.
+func (l *drbdLink) refusesPaths(paths []drbdPath) bool {
+	return l.state == linkConnected && len(l.paths) > 1 && !slices.Contains(paths, l.paths[l.established])
+}
+
+// inKernelOrder returns the paths in the order that adjust leaves them in: it appends the new ones.
+func (l *drbdLink) inKernelOrder(paths []drbdPath) []drbdPath {
+	kept := slices.DeleteFunc(slices.Clone(l.paths), func(p drbdPath) bool { return !slices.Contains(paths, p) })
+	added := slices.DeleteFunc(slices.Clone(paths), func(p drbdPath) bool { return slices.Contains(l.paths, p) })
+	return append(kept, added...)
+}

@@ -267,8 +267,8 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 		return p.out, nil
 	}
 	for _, stage := range []func() error{p.signalLostQuorum, p.checkTLS, p.prepareDisks, p.flushResyncs,
-		p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS, p.apply,
-		p.limitResyncs, p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
+		p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS,
+		p.leaveDeletedPath, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -296,6 +296,8 @@ type planner struct {
 	tlsModes map[int]tlsMode
 	// tlsChanges lists the peers whose connection becomes blocked or unblocked.
 	tlsChanges []Node
+	// leavesPath is the peer whose connection is interrupted to delete its established path, or nil.
+	leavesPath *Node
 	// forceAdjust applies the configuration even if DRBD already runs it.
 	forceAdjust bool
 	// stop ends the plan early. The remaining stages have to wait for a later round.
@@ -320,6 +322,7 @@ func (p *planner) localNode() Node {
 func (p *planner) renderConfig() error {
 	r := p.w.Resource
 	p.dropInvalidResyncAfter(&r)
+	p.keepEstablishedPaths(&r)
 	p.keepPeersIsolated(&r)
 	p.bypassMissingProxy(&r)
 	records := p.applyTLSModes(&r)
@@ -355,7 +358,11 @@ func (p *planner) bypassMissingProxy(r *Resource) {
 	for i := range r.Connections {
 		r.Connections[i].Proxy = false
 	}
-	const message = "DRBD Proxy is not used: it is not installed."
+	p.reportUnapplied("DRBD Proxy is not used: it is not installed.")
+}
+
+// reportUnapplied reports a setting that the resource file does not follow.
+func (p *planner) reportUnapplied(message string) {
 	p.out.Warnings, p.out.Unapplied = append(p.out.Warnings, message), append(p.out.Unapplied, message)
 }
 
