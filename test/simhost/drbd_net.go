@@ -174,6 +174,9 @@ func (l *drbdLink) dropIfUnreachable() bool {
 
 // drop closes a connection, leaves it in the given state and stops its replication.
 func (l *drbdLink) drop(state string) {
+	if l.state == linkConnected && l.opts["fencing"] == "resource-and-stonith" && l.res.role() == rolePrimary {
+		l.awaitsFencing = true
+	}
 	l.state, l.established, l.unaware = state, -1, nil
 	for _, p := range l.vols {
 		p.repl, p.older = replOff, false
@@ -227,6 +230,7 @@ func (l *drbdLink) tryConnect() bool {
 		return !retry
 	}
 	l.state, o.state = linkConnected, linkConnected
+	l.awaitsFencing, o.awaitsFencing = false, false
 	l.established, o.established = l.usablePath(o), o.usablePath(l)
 	for nr := range l.vols {
 		l.syncWithDisklessPrimary(nr)

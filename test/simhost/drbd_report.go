@@ -94,10 +94,10 @@ func (r *drbdRes) statusJSON() jsonObject {
 		"name":              r.name,
 		"node-id":           r.nodeID,
 		"role":              r.role(),
-		"suspended":         noQuorum || r.userSuspended,
+		"suspended":         noQuorum || r.userSuspended || r.isSuspendedForFencing(),
 		"suspended-user":    r.userSuspended,
 		"suspended-no-data": false,
-		"suspended-fencing": false,
+		"suspended-fencing": r.isSuspendedForFencing(),
 		"suspended-quorum":  noQuorum,
 		"force-io-failures": r.failIO,
 		"write-ordering":    ordering,
@@ -226,6 +226,9 @@ func (r *drbdRes) eventLines() (out []eventLine) {
 	suspended := []string{}
 	if r.userSuspended {
 		suspended = append(suspended, "user")
+	}
+	if r.isSuspendedForFencing() {
+		suspended = append(suspended, "fencing")
 	}
 	if r.isSuspendedForQuorum() {
 		suspended = append(suspended, "quorum")

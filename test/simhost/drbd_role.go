@@ -272,6 +272,23 @@ func (l *drbdLink) hasFencing() bool {
 	return policy != "" && policy != "dont-care"
 }
 
+// isSuspendedForFencing reports whether a connection was lost under the policy resource-and-stonith. No handler runs,
+// so the suspension lasts until the peer is back or until resume-io, even if the node is demoted.
+func (r *drbdRes) isSuspendedForFencing() bool {
+	return slices.ContainsFunc(r.sortedLinks(), func(l *drbdLink) bool { return l.awaitsFencing })
+}
+
+// resumeIO ends all suspensions that do not follow from the node's state.
+func (r *drbdRes) resumeIO() {
+	if r.userSuspended || r.isSuspendedForFencing() {
+		r.d.m.noteChange()
+	}
+	r.userSuspended = false
+	for _, l := range r.links {
+		l.awaitsFencing = false
+	}
+}
+
 // outdateForPrimary outdates the local disks when the node disconnects from a Primary, because they will miss
 // its writes.
 func (r *drbdRes) outdateForPrimary(l *drbdLink) {

@@ -111,6 +111,7 @@ type drbdLink struct {
 	paths         []drbdPath
 	established   int // index of the path in use, or -1
 	discardMyData bool
+	awaitsFencing bool // I/O is suspended since the connection was lost
 	vols          map[int]*drbdPeer
 	// unaware contains the peer's volumes whose local minor was deleted during this connection. In DRBD 9.3.3 they
 	// keep replicating, and therefore do not send their size to a new minor.
@@ -467,7 +468,7 @@ func (v *drbdVol) checkWritable() error {
 	switch {
 	case v.res.failIO:
 		return fmt.Errorf("%w (forced demotion)", syscall.EIO)
-	case v.res.userSuspended || v.res.isSuspendedForQuorum():
+	case v.res.userSuspended || v.res.isSuspendedForQuorum() || v.res.isSuspendedForFencing():
 		return ErrSuspended
 	case v.res.quorumEnabled() && !v.quorum:
 		return fmt.Errorf("%w (no quorum)", syscall.EIO)

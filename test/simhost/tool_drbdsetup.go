@@ -137,11 +137,13 @@ func (d *DRBD) minorCommand(c hostio.Cmd, o options) hostio.Result {
 		return v.resize(sizeOptionKiB(o.values), o.has("assume-clean"))
 	case "new-current-uuid":
 		return v.newCurrentUUID(o.has("clear-bitmap"), o.has("force-resync"))
-	case "suspend-io", "resume-io":
-		if on := o.args[0] == "suspend-io"; v.res.userSuspended != on {
-			v.res.userSuspended = on
+	case "suspend-io":
+		if !v.res.userSuspended {
+			v.res.userSuspended = true
 			d.m.noteChange()
 		}
+	case "resume-io":
+		v.res.resumeIO()
 	case "invalidate":
 		return v.invalidate(o)
 	case "outdate":

@@ -37,6 +37,8 @@ type DRBD struct {
 	CancelDiscard []int `json:"retract,omitempty"`
 	// SwitchTLS is set while a connection of this node has to stay closed.
 	SwitchTLS *TLSSwitch `json:"switch_tls,omitempty"`
+	// Arbitration answers DRBDReport.Separation. It has no effect unless I/O is still suspended.
+	Arbitration Arbitration `json:"arbitration,omitempty"`
 	// Restart asks a diskless node to take the resource down, if it is not in use, and to bring it up again.
 	// DRBD then forgets which data generation the node has exposed to applications. Each new value triggers
 	// one restart; 0 requests none.
@@ -59,6 +61,25 @@ type DRBD struct {
 	MarksDiffer bool `json:"marks_differ,omitempty"`
 	// Scrub is set during a scrub.
 	Scrub *ScrubTask `json:"scrub,omitempty"`
+}
+
+// Arbitration is the controller's decision for one of two Primaries that have lost each other.
+type Arbitration string
+
+// The decisions about a Separation.
+const (
+	// ArbitrationContinue resumes I/O without the other node.
+	ArbitrationContinue Arbitration = "continue"
+	// ArbitrationYield fails the node's I/O until the device is closed, and outdates its disks.
+	ArbitrationYield Arbitration = "yield"
+)
+
+// Separation describes a node that has suspended I/O because it lost a peer while both were Primary.
+type Separation struct {
+	// IsFirst reports that the node is known to have been Primary before the peer, and still is.
+	IsFirst bool `json:"is_first,omitempty"`
+	// CanContinue reports that the node has quorum and UpToDate data without the peer.
+	CanContinue bool `json:"can_continue,omitempty"`
 }
 
 // DRBDNode is one member of a DRBD resource.
@@ -238,6 +259,8 @@ type DRBDReport struct {
 	Adjusting bool `json:"adjusting,omitempty"`
 	// SuspendedForSnapshot is set if the reason "user" may stem from a snapshot that is within its time limit.
 	SuspendedForSnapshot bool `json:"suspended_for_snapshot,omitempty"`
+	// Separation is set once the node has waited long enough to know which connections it has left.
+	Separation *Separation `json:"separation,omitempty"`
 	// AwaitsPeer reports that the node cannot be promoted until one of DRBD.AwaitPeers has connected.
 	AwaitsPeer bool `json:"awaits_peer,omitempty"`
 	// Stalled reports that a handshake or resync makes no progress.

@@ -28,6 +28,7 @@ import (
 func All() []engine.Rule {
 	return slices.Concat([]engine.Rule{
 		forEach("skip failed disks", affectedLiveDRBDDefinitions, skipFailedDisks),
+		forEach("arbitrate between two Primaries", affectedDRBDDefinitions, arbitratePrimaries),
 		forEach("track unseen writes", affectedLiveDRBDDefinitions, trackUnseenWrites),
 		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{

@@ -22,6 +22,9 @@ const (
 	RoleSecondary = "Secondary"
 )
 
+// SuspendedForFencing is the reason of a suspension that lasts until a lost peer is back or has been fenced.
+const SuspendedForFencing = "fencing"
+
 // Connection states.
 const (
 	Connected = "Connected"

@@ -295,6 +295,8 @@ type ReplicaDRBD struct {
 	InitialSync InitialSync `json:",omitzero"`
 	// UnreliablePeers is that of link.DRBD.
 	UnreliablePeers []int `json:",omitempty"`
+	// Arbitration is that of link.DRBD.
+	Arbitration link.Arbitration `json:",omitempty"`
 	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the
 	// peers in whose favor the replica discards its own data when it reconnects. A peer is removed from both
 	// lists once it is connected.

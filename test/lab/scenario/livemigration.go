@@ -22,6 +22,9 @@ func (c cluster) startMigration(ctx context.Context, t *testing.T, r regions, so
 	c.awaitOutput(ctx, t, "InUse", "resource", "list", "-r", "vol", "-n", source.Name())
 	c.runCLI(ctx, t, "resource", "make-available", target.Name(), "vol", "--auto-manage-dual-primary")
 	noError(t, r.open(ctx, target))
+	for _, n := range []*vm.Node{source, target} {
+		c.awaitScript(ctx, t, n, "the fencing policy", "drbdsetup show vol | grep resource-and-stonith")
+	}
 	return migration{r, c, source, target}
 }
 
@@ -102,6 +105,9 @@ func migrationLosesLink(setUp func(context.Context, *testing.T, *vm.Lab) cluster
 		got := m.read(ctx, t, m.target, 1, patienceSeconds/4)
 		for _, n := range l.Nodes() {
 			t.Log(mustShell(ctx, t, n, "drbdsetup status vol --verbose"))
+		}
+		if role := mustShell(ctx, t, m.target, "drbdsetup role vol"); role != "Secondary" {
+			t.Errorf("the target is %s", role)
 		}
 		if !isAcknowledged {
 			t.Error("the source cannot write, although only the link to the target has failed")

@@ -34,6 +34,8 @@ type Layer struct {
 	// scanCount is the number of scans that have started.
 	scanCount int
 	stalls    stallTimes
+	// primaries is keyed by resource name.
+	primaries map[string]primaryRecord
 	// stopEnds maps resource names to the time when the stop of their volumes ends.
 	stopEnds map[string]time.Time
 	// restarts maps resource names to the last restart request that was carried out.

@@ -43,6 +43,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	desired.SkipDisk, desired.Preview = desired.SkipDisk || len(failed) > 0, in.Preview
 	desired.Restart = desired.Restart && !l.hasRestarted(in.Resource)
 	desired.ReportLostDay0Bitmap = func(volume int) { l.recordLostDay0Bitmap(in.Resource.Name, volume) }
+	o.Primaries = l.primaryHistory(in.Resource.Name)
 	desired.RecentReconnects = l.recentReconnects(in.Resource.Name)
 	desired.Forget = l.peersToForget(in.Resource, &o, probed, scanned.tools.Kernel)
 	var waiting []string

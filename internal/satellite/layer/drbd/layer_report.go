@@ -156,6 +156,7 @@ func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 		Adjusting:        plan.Adjusts,
 		Stalled:          plan.Stalled,
 		AwaitsPeer:       plan.AwaitsPeer,
+		Separation:       plan.Separation,
 		Forgotten:        completedForgetRequests(v.in.Resource, v.o, v.w),
 	}
 	if plan.ConfigApplied {
@@ -197,7 +198,7 @@ func (s SuspendReasons) reasons() []string {
 	for _, w := range []struct {
 		on   bool
 		word string
-	}{{s.User, "user"}, {s.NoData, "no-data"}, {s.Fencing, "fencing"}, {s.Quorum, "quorum"}} {
+	}{{s.User, "user"}, {s.NoData, "no-data"}, {s.Fencing, drbd.SuspendedForFencing}, {s.Quorum, "quorum"}} {
 		if w.on {
 			out = append(out, w.word)
 		}

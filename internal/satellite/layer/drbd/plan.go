@@ -83,6 +83,8 @@ type DesiredState struct {
 	CancelDiscard []int
 	// SwitchTLS is that of link.DRBD.
 	SwitchTLS *link.TLSSwitch
+	// Arbitration is that of link.DRBD.
+	Arbitration link.Arbitration
 	// HandlerWarnings name the handlers that were omitted, with the reasons.
 	HandlerWarnings []string
 	// ForceUpToDate requests that the local disks be marked UpToDate if the disks of all replicas are
@@ -153,6 +155,8 @@ type ObservedState struct {
 	FailedHandshakes []int
 	// Stalls lists the DRBD operations that will not complete without intervention.
 	Stalls []Stall
+	// Primaries is the history of the roles.
+	Primaries PrimaryHistory
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
 	ZeroingRecords map[int][]byte
 	// ResyncRecords contains the volumes whose last resync may not have been flushed.
@@ -205,6 +209,8 @@ type Outcome struct {
 	RescanAfter time.Duration
 	// AwaitsPeer is that of link.DRBDReport.
 	AwaitsPeer bool
+	// Separation is that of link.DRBDReport.
+	Separation *link.Separation
 	// IsUnverified reports that a disk may have lost blocks in a crash without DRBD knowing.
 	IsUnverified bool
 	// LostDay0Bitmaps lists the volumes whose metadata has no day-0 bitmap after the steps.
@@ -266,9 +272,10 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.signalLostQuorum, p.checkTLS, p.prepareDisks, p.flushResyncs,
-		p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS,
-		p.leaveDeletedPath, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
+	for _, stage := range []func() error{p.signalLostQuorum, p.endSeparation, p.checkTLS, p.prepareDisks,
+		p.flushResyncs, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall,
+		p.disconnectForTLS, p.leaveDeletedPath, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers,
+		p.retryHandshakes} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -323,6 +330,7 @@ func (p *planner) renderConfig() error {
 	r := p.w.Resource
 	p.dropInvalidResyncAfter(&r)
 	p.keepEstablishedPaths(&r)
+	p.fenceSecondPrimary(&r)
 	p.keepPeersIsolated(&r)
 	p.bypassMissingProxy(&r)
 	records := p.applyTLSModes(&r)

@@ -192,7 +192,7 @@ func (d *doctor) explainSuspension(reason string) string {
 	case "no-data":
 		return "no UpToDate replica is reachable. I/O resumes once one is back"
 	case "fencing":
-		return "a peer is being fenced"
+		return "a lost peer may be Primary too (fencing). I/O resumes once it is back or has been fenced"
 	case "user":
 		return "an administrator suspended it (run drbdadm resume-io to resume)"
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -290,10 +291,26 @@ func resourcesByNode(w *model.World, group string) (map[string][]string, error) 
 				}
 				continue
 			}
+			if err := checkNotFenced(w, r); err != nil {
+				return nil, err
+			}
 			add(r.Node, s.Definition)
 		}
 	}
 	return out, nil
+}
+
+// checkNotFenced refuses a replica that is suspended for fencing. DRBD ends all kinds of suspension at once, so the
+// snapshot would let the node write although its peer may be writing too.
+func checkNotFenced(w *model.World, r *model.Resource) error {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok || st.DRBD == nil || !slices.Contains(st.DRBD.Suspended, drbd.SuspendedForFencing) {
+		return nil
+	}
+	return apierror.New(v1.FailNotConnected, "The snapshot was not created.").
+		Because("node '%s' has suspended the I/O of resource '%s' until a lost peer is fenced", r.Node, r.Definition).
+		Fix("Run the command again once 'resource list' no longer shows the suspension.").
+		Ref("Node", r.Node).Ref("RscDfn", r.Definition)
 }
 
 // checkInSync rejects snapshots of replicas that do not hold the same data, because it would be impossible to
