@@ -70,6 +70,7 @@ nav:
       - operations/long-running.md
       - operations/replace-disk.md
       - operations/raid.md
+      - operations/vdo.md
       - operations/replace-node.md
       - operations/upgrades.md
       - operations/controller-ha.md

@@ -33,30 +33,40 @@ func TestLab(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	ran := 0
+	for _, suite := range []string{"", vm.NewSuite} {
+		ofSuite := slices.DeleteFunc(slices.Clone(scenarios), func(s scenario.Scenario) bool { return s.Suite != suite })
+		if len(ofSuite) > 0 {
+			ran += runInLab(ctx, t, config.WithSuite(suite), ofSuite)
+		}
+	}
+	if ran == 0 {
+		t.Error("no scenario was run")
+	}
+}
+
+// runInLab starts a lab, and returns how many of the scenarios it has run.
+func runInLab(ctx context.Context, t *testing.T, config vm.Config, scenarios []scenario.Scenario) (ran int) {
 	lab, err := vm.Open(ctx, config)
 	if err != nil {
 		t.Fatal("RETRYABLE: cannot start the lab:", err)
 	}
-	t.Cleanup(func() {
+	defer func() {
 		if err := lab.Close(); err != nil {
 			t.Error("cannot shut down the lab:", err)
 		}
-	})
-	binaries := os.Getenv("HOLDFAST_LAB_BIN")
-	ran := 0
+	}()
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {
 			if reason := s.MissingInputs(config); reason != "" {
 				t.Skip("not run:", reason)
 			}
 			ran++
-			runScenario(ctx, t, lab, s, binaries)
+			runScenario(ctx, t, lab, s, os.Getenv("HOLDFAST_LAB_BIN"))
 		})
 	}
-	if ran == 0 {
-		t.Error("no scenario was run")
-	}
 	t.Logf("accelerator: %s; time spent on lab setup:\n%s", lab.Accel(), lab.Timings())
+	return ran
 }
 
 // selectedScenarios returns the scenarios whose name matches HOLDFAST_LAB_RUN. The -run flag of go test is

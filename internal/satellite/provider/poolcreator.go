@@ -28,8 +28,19 @@ type DevicePool struct {
 	Devices []BlockDevice
 	// RAIDLevel is a level such as RAID5, or empty if the devices are only concatenated or striped.
 	RAIDLevel string
+	// VDO is nil unless the pool compresses and deduplicates with VDO.
+	VDO *VDO
 	// Args are additional arguments for the commands that create the pool.
 	Args DevicePoolArgs
+}
+
+// VDO holds the settings of a pool on VDO. 0 selects a default.
+type VDO struct{ LogicalSizeKiB, SlabSizeKiB int64 }
+
+// VDOCreator is implemented by a PoolCreator that supports DevicePool.VDO.
+type VDOCreator interface {
+	// CheckVDO returns an error that says what the node lacks for VDO. It changes nothing.
+	CheckVDO(ctx context.Context, h hostio.Host) error
 }
 
 // DevicePoolArgs are user-supplied tool arguments, already split into words.

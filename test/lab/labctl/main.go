@@ -34,7 +34,7 @@ func command(ctx context.Context, args []string) error {
 	}
 	switch {
 	case len(args) == 1 && args[0] == "clean":
-		return vm.Clean(ctx, config)
+		return errors.Join(vm.Clean(ctx, config.WithSuite(vm.NewSuite)), vm.Clean(ctx, config))
 	case len(args) == 1 && args[0] == "prepare":
 		lab, err := vm.Open(ctx, config)
 		if err != nil {

@@ -24,10 +24,7 @@ func raidPools(ctx context.Context, t *testing.T, l *vm.Lab) {
 		n := l.Node(2 + i)
 		create := []string{"physical-storage", "create-device-pool", kind, n.Name(), n.Disk(1), n.Disk(2),
 			"--pool-name", map[string]string{"lvmthin": "vg/pool", "lvm": "vg"}[kind], "--storage-pool", pool}
-		out, err := c.client(ctx, append(create, "--raid-level", "RAID5")...)
-		if err == nil || !strings.Contains(out, "at least 3") || mustShell(ctx, t, n, "pvs 2>/dev/null") != "" {
-			t.Fatalf("too few disks were not refused before any change: %s", out)
-		}
+		c.expectRefusedPool(ctx, t, n, "at least 3", append(create, "--raid-level", "RAID5"))
 		c.runCLI(ctx, t, append(create, "--raid-level", "RAID1")...)
 		c.defineResource(ctx, t, kind, "64M", "storage")
 		c.placeReplica(ctx, t, kind, n)

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,6 +19,8 @@ type Config struct {
 	DRBDUtilsDir string
 	// Mirror is the URL of the Debian mirror.
 	Mirror string
+	// Suite is the release of Debian in the VMs, or empty for the default.
+	Suite string
 	// Accel forces "kvm" or "tcg". If empty, the accelerator is detected.
 	Accel string
 	// Log receives progress messages.
@@ -46,6 +49,17 @@ func ConfigFromEnv(log *slog.Logger) (Config, error) {
 	}
 	return c, c.check()
 }
+
+// WithSuite returns the configuration of a lab with another release of Debian. The user's modules and tools are built
+// for the default release, so that lab does without them.
+func (c Config) WithSuite(suite string) Config {
+	if suite != "" {
+		c.Suite, c.CacheDir, c.ModulesDir, c.DRBDUtilsDir = suite, filepath.Join(c.CacheDir, suite), "", ""
+	}
+	return c
+}
+
+func (c Config) suite() string { return cmp.Or(c.Suite, defaultSuite) }
 
 func (c *Config) check() error {
 	abs, err := filepath.Abs(c.CacheDir)

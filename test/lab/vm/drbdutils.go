@@ -47,7 +47,7 @@ out=$("$name" 2>&1) || true
 grep -qi usage <<<"$out" || { echo "$out" >&2; exit 1; }`)
 		if err != nil {
 			return fmt.Errorf("%s of HOLDFAST_LAB_DRBD_UTILS does not run; provide one for Debian %s on amd64: %w",
-				name, suite, err)
+				name, defaultSuite, err)
 		}
 	}
 	return nil

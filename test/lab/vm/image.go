@@ -21,12 +21,12 @@ func (i image) modules() string { return filepath.Join(i.dir, "boot-modules") }
 
 // ensureImage returns the image for the current recipe, and builds it if it is not cached.
 func ensureImage(ctx context.Context, c Config) (image, error) {
-	key := keyOf(imageRecipe(c.Mirror)...)
+	key := keyOf(imageRecipe(c)...)
 	img := image{key: key, dir: filepath.Join(c.CacheDir, "image-"+key)}
 	if _, err := os.Stat(img.dir); err == nil {
 		return img, nil
 	}
-	c.Log.Info("building the VM image", "suite", suite, "packages", len(packages))
+	c.Log.Info("building the VM image", "suite", c.suite(), "packages", len(c.packages()))
 	tmp, err := os.MkdirTemp(c.CacheDir, "build-")
 	if err != nil {
 		return img, fmt.Errorf("create build directory: %w", err)
@@ -46,12 +46,12 @@ func ensureImage(ctx context.Context, c Config) (image, error) {
 }
 
 func buildImage(ctx context.Context, c Config, root string, out image) error {
-	args := []string{"--quiet", "--variant=minbase", "--include=" + strings.Join(packages, ",")}
+	args := []string{"--quiet", "--variant=minbase", "--include=" + strings.Join(c.packages(), ",")}
 	for _, path := range excludedPaths {
 		args = append(args, "--dpkgopt=path-exclude="+path)
 	}
-	args = append(args, suite, root)
-	if _, err := run(ctx, "mmdebstrap", append(args, sources(c.Mirror)...)...); err != nil {
+	args = append(args, c.suite(), root)
+	if _, err := run(ctx, "mmdebstrap", append(args, c.sources()...)...); err != nil {
 		return err
 	}
 	kernels, err := filepath.Glob(filepath.Join(root, "boot/vmlinuz-*"))
@@ -71,7 +71,7 @@ func buildImage(ctx context.Context, c Config, root string, out image) error {
 	if len(releases) != 1 {
 		return fmt.Errorf("expected the modules of one kernel in the image, found %d", len(releases))
 	}
-	if err := pickBootModules(filepath.Join(root, "lib/modules", releases[0].Name()), out.modules()); err != nil {
+	if err := pickBootModules(ctx, filepath.Join(root, "lib/modules", releases[0].Name()), out.modules()); err != nil {
 		return err
 	}
 	if err := trim(root); err != nil {

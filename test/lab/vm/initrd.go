@@ -13,7 +13,7 @@ import (
 const agentPackage = "github.com/holdfast-storage/holdfast/test/lab/agent"
 
 // pickBootModules copies the modules that a VM needs to boot, and prefixes their names with their load order.
-func pickBootModules(tree, into string) error {
+func pickBootModules(ctx context.Context, tree, into string) error {
 	order, err := loadOrder(tree, bootModules)
 	if err != nil {
 		return err
@@ -25,6 +25,11 @@ func pickBootModules(tree, into string) error {
 		name := fmt.Sprintf("%02d-%s", i, filepath.Base(path))
 		if err := copyHostFile(filepath.Join(tree, path), filepath.Join(into, name)); err != nil {
 			return err
+		}
+		if strings.HasSuffix(name, ".xz") {
+			if _, err := run(ctx, "xz", "--decompress", filepath.Join(into, name)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -46,7 +51,7 @@ func loadOrder(tree string, wanted []string) ([]string, error) {
 	for line := range strings.Lines(string(deps)) {
 		path, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		needs[path] = strings.Fields(rest)
-		byName[filepath.Base(path)] = path
+		byName[strings.TrimSuffix(filepath.Base(path), ".xz")] = path
 	}
 	var order []string
 	seen := map[string]bool{}

@@ -27,7 +27,7 @@ func (l *Lab) AddPackages(ctx context.Context, names ...string) error {
 // dependencies that the VMs do not have. VM 1 must be running.
 func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, error) {
 	installed := func() ([]byte, error) { return l.Node(1).Get(ctx, "/var/lib/dpkg/status") }
-	return l.archiveOf(ctx, suite, sources(l.config.Mirror), installed, names)
+	return l.archiveOf(ctx, l.config.suite(), l.config.sources(), installed, names)
 }
 
 // archiveOf packs packages of a release. installed returns the dpkg status of the packages that are left out.

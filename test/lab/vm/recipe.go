@@ -2,6 +2,7 @@ package vm
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 )
 
@@ -11,8 +12,11 @@ const (
 	MaxNodes     = 4
 )
 
+// NewSuite is the release of Debian for the scenarios that need a newer kernel or LVM than the default image has.
+const NewSuite = "trixie"
+
 const (
-	suite            = "bookworm"
+	defaultSuite     = "bookworm"
 	imageSize        = "1536M"
 	defaultMemoryMiB = 1024
 	dataDisks        = 2
@@ -29,6 +33,13 @@ var packages = []string{
 	"socat", "thin-provisioning-tools", "udev", "util-linux", "xfsprogs", "zfsutils-linux", "zstd",
 }
 
+func (c Config) packages() []string {
+	if c.suite() == NewSuite {
+		return append(slices.Clone(packages), "vdo")
+	}
+	return packages
+}
+
 // bootModules lists the modules that are needed for the root file system and the network.
 var bootModules = []string{"virtio_pci", "virtio_blk", "virtio_net", "virtio-rng", "ext4"}
 
@@ -39,7 +50,8 @@ var kernelArguments = strings.Join([]string{
 }, " ")
 
 // sources returns the APT sources. zfsutils-linux is in contrib.
-func sources(mirror string) []string {
+func (c Config) sources() []string {
+	mirror, suite := c.Mirror, c.suite()
 	return []string{
 		"deb " + mirror + "/debian " + suite + " main contrib",
 		"deb " + mirror + "/debian " + suite + "-updates main",
@@ -54,10 +66,10 @@ var excludedPaths = []string{"/usr/share/doc/*", "/usr/share/man/*", "/usr/share
 var initScript []byte
 
 // imageRecipe returns all inputs that determine the content of the image.
-func imageRecipe(mirror string) []string {
+func imageRecipe(c Config) []string {
 	parts := []string{"image v1", imageSize, rootFilesystem}
-	parts = append(parts, sources(mirror)...)
-	parts = append(parts, packages...)
+	parts = append(parts, c.sources()...)
+	parts = append(parts, c.packages()...)
 	parts = append(parts, bootModules...)
 	return append(parts, excludedPaths...)
 }

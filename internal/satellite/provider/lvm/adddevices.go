@@ -1,6 +1,7 @@
 package lvm
 
 import (
+	"cmp"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -35,7 +36,13 @@ func (*Provider) PlanExtension(
 	if have.Notes[noteRAID] != "" && len(added) > 0 {
 		return nil, extensionOfRAIDError(b)
 	}
-	if err := checkSameRAID(args.raid, have, b); err != nil || args.raid.isSet() {
+	if have.Notes[noteVDO] != "" && len(added) > 0 {
+		return nil, apierror.New(v1.FailInvalidRequest, "cannot add devices to volume group %s", b.vg).
+			Because("its thin pool is on VDO").
+			Fix("Run vgextend and 'lvextend --extents +90%%FREE %s' on the node.", b.qualifiedName(vdoPoolName(b)))
+	}
+	err = cmp.Or(checkSameRAID(args.raid, have, b), checkSameVDO(args.vdo, have, b))
+	if err != nil || args.raid.isSet() || args.vdo.isSet() {
 		return nil, err
 	}
 	// The free space of another group, or of a pool with a layout, may be meant for something else.

@@ -1,6 +1,7 @@
 package lvm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -63,8 +64,11 @@ func (*Provider) ScanDevicePool(
 	if g.raid.isSet() {
 		s.Notes[noteRAID] = g.raid.tag()
 	}
+	if g.hasVDO() {
+		s.Notes[noteVDO] = "true"
+	}
 	if isUnassembled(f.lvs[b.vg][metadataVolumeName(b)], name) {
-		s.Notes[noteRAIDMetadata] = "true"
+		s.Notes[noteUnassembledMetadata] = "true"
 	}
 	for _, t := range g.Tags {
 		s.Owned = s.Owned || t == poolTagPrefix+name
@@ -76,8 +80,8 @@ func (*Provider) ScanDevicePool(
 			if kib := grownSizeKiB(g, l); kib > 0 {
 				s.Notes[noteGrownSize] = formatKiB(kib)
 			}
-		case g.raid.isSet() && isUnassembled(l, name):
-			s.Notes[noteRAIDData] = "true"
+		case (g.raid.isSet() || g.hasVDO()) && isUnassembled(l, name):
+			s.Notes[noteUnassembledData] = "true"
 		default:
 			s.Notes[noteThin] = "other"
 		}
@@ -102,7 +106,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 			Because("it has no tag %s%s, so it was not created by this request", poolTagPrefix, want.Name).
 			Fix("Use another pool name, or create the storage pool on the existing volume group.")
 	}
-	if err := checkSameRAID(args.raid, have, b); err != nil {
+	if err := cmp.Or(checkSameRAID(args.raid, have, b), checkSameVDO(args.vdo, have, b)); err != nil {
 		return nil, err
 	}
 	var steps []provider.Step
@@ -121,6 +125,9 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	if args.raid.isSet() {
 		return append(steps, createThinPoolOnRAID(want, have, args.raid, b)...), nil
 	}
+	if args.vdo.isSet() {
+		return append(steps, createThinPoolOnVDO(want, have, args.vdo, b)...), nil
+	}
 	return append(steps, createThinPool(want, args.lv, b)), nil
 }
 
@@ -137,6 +144,9 @@ func createVolumeGroup(want provider.DevicePool, args poolArgs, b backing) provi
 	argv := []string{"-qq", "--addtag", poolTagPrefix + want.Name}
 	if args.raid.isSet() {
 		argv = append(argv, "--addtag", args.raid.tag())
+	}
+	if args.vdo.isSet() {
+		argv = append(argv, "--addtag", vdoTag)
 	}
 	argv = append(append(argv, args.pv.Args()...), args.vg.Args()...)
 	argv = append(argv, b.vg)
@@ -184,12 +194,16 @@ func stripeCount(devices []provider.BlockDevice) int {
 // 64 KiB chunks needs (64 bytes per chunk), to leave room for snapshots. LVM reserves the same amount again
 // as a spare. The kernel's limit is 15.81 GiB.
 func metadataKiB(devices []provider.BlockDevice) int64 {
-	const minKiB, maxKiB, unitKiB = 8 << 10, 15 << 20, 4 << 10
 	var total int64
 	for _, d := range devices {
 		total += d.SizeBytes / 1024
 	}
-	return roundUp(min(max(total/500, minKiB), maxKiB), unitKiB)
+	return metadataForKiB(total)
+}
+
+func metadataForKiB(dataKiB int64) int64 {
+	const minKiB, maxKiB, unitKiB = 8 << 10, 15 << 20, 4 << 10
+	return roundUp(min(max(dataKiB/500, minKiB), maxKiB), unitKiB)
 }
 
 func checkPoolName(kind v1.ProviderKind, name string) error {
@@ -209,6 +223,7 @@ func checkPoolName(kind v1.ProviderKind, name string) error {
 type poolArgs struct {
 	pv, vg, lv toolopt.Options
 	raid       raid
+	vdo        vdo
 }
 
 // parsePoolArgs parses the user's arguments. It rejects options that would override LVM's own checks or
@@ -239,6 +254,9 @@ func parsePoolArgs(want provider.DevicePool) (poolArgs, error) {
 		return out, invalidArgumentsError("zpool_create_arguments", "the pool is not of kind ZFS", "Omit it.")
 	}
 	var err error
+	if out.vdo, err = requestedVDO(want); err != nil {
+		return out, err
+	}
 	out.raid, err = requestedRAID(want)
 	return out, err
 }

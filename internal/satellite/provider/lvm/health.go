@@ -55,7 +55,8 @@ func thinPoolStatus(ctx context.Context, h hostio.Host) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot poll thin pools: %w", err)
 	}
-	return string(r.Stdout), nil
+	below, err := vdoStatus(ctx, h)
+	return string(r.Stdout) + below, err
 }
 
 // fillStepPercent is the change in the usage of a nearly full pool that is worth a scan.

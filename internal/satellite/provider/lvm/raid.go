@@ -109,17 +109,18 @@ func (r raid) usableKiB(rawKiB, extentKiB int64) int64 {
 // noteRAID is the tag of the group's layout, in PoolState.Notes and DevicePoolState.Notes.
 const noteRAID = "raid"
 
-// Notes about the two volumes from which a thin pool on RAID is assembled.
+// Notes about the two volumes from which a thin pool on RAID or VDO is assembled.
 const (
-	noteRAIDData     = "raid data"
-	noteRAIDMetadata = "raid metadata"
+	noteUnassembledData     = "unassembled data"
+	noteUnassembledMetadata = "unassembled metadata"
 )
 
 func metadataVolumeName(b backing) string { return b.thinPool + "-metadata" }
 
 // isUnassembled reports whether an interrupted creation has left a volume, which therefore has no data.
 func isUnassembled(l lvRow, poolName string) bool {
-	return strings.HasPrefix(l.SegType, "raid") && slices.Contains(l.Tags, poolTagPrefix+poolName)
+	isPart := strings.HasPrefix(l.SegType, "raid") || l.SegType == "linear" || l.SegType == "vdo"
+	return isPart && slices.Contains(l.Tags, poolTagPrefix+poolName)
 }
 
 // createThinPoolOnRAID creates the volumes for the metadata and the data, and converts them, because lvcreate cannot
@@ -139,15 +140,19 @@ func createThinPoolOnRAID(want provider.DevicePool, have provider.DevicePoolStat
 			command("lvcreate", args...))
 	}
 	var steps []provider.Step
-	if have.Notes[noteRAIDMetadata] == "" {
+	if have.Notes[noteUnassembledMetadata] == "" {
 		steps = append(steps, create(metadataVolumeName(b), raid{"raid1", r.tolerance() + 1}, metadata))
 	}
-	if have.Notes[noteRAIDData] == "" {
+	if have.Notes[noteUnassembledData] == "" {
 		steps = append(steps, create(b.thinPool, r, perDiskKiB*int64(r.dataDisks())))
 	}
-	return append(steps, newStep(provider.EffectCreate, "create thin pool "+b.qualifiedName(b.thinPool),
+	return append(steps, assembleThinPool(b))
+}
+
+func assembleThinPool(b backing) provider.Step {
+	return newStep(provider.EffectCreate, "create thin pool "+b.qualifiedName(b.thinPool),
 		command("lvconvert", "--yes", "--type", "thin-pool", "--poolmetadata", b.qualifiedName(metadataVolumeName(b)),
-			b.qualifiedName(b.thinPool))))
+			b.qualifiedName(b.thinPool)))
 }
 
 // degradation describes the lost redundancy of a group with RAID, and how to restore it. It is "" if nothing is lost.

@@ -34,7 +34,7 @@ func TestPlanRAID(t *testing.T) {
 		{name: "thick", want: raidPool(thick, "RAID10", 9, 9, 9, 9)},
 		{name: "thin", want: raidPool(thin, "raid6", 9, 9, 9, 9, 9)},
 		{"interrupted", raidPool(thin, "RAID1", 9, 9),
-			existing("raid", "holdfast.raid.raid1.2", "raid metadata", "true")},
+			existing("raid", "holdfast.raid.raid1.2", "unassembled metadata", "true")},
 		{"exists without RAID", raidPool(thick, "RAID1", 9, 9), existing()},
 		{"exists with RAID", raidPool(thin, "", 9, 9), existing("raid", "holdfast.raid.raid1.2")},
 		{name: "too few devices", want: raidPool(thin, "RAID5", 9, 9)},

@@ -48,6 +48,7 @@ type lvRow struct {
 	Path        string    `json:"lv_path"`
 	Role        string    `json:"lv_role"`
 	Tags        commaList `json:"lv_tags"`
+	VDOMode     string    `json:"vdo_operating_mode"`
 }
 
 type pvRow struct {

@@ -43,6 +43,8 @@ type volumeGroup struct {
 	unhealthy []string
 }
 
+func (g volumeGroup) hasVDO() bool { return slices.Contains(g.Tags, vdoTag) }
+
 // Scan inspects the pools with one vgs and one lvs command, plus one pvs command for each distinct
 // StorDriver/LvcreatePvSelection.
 func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
@@ -114,7 +116,11 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 	if len(known) == 0 {
 		return f, nil
 	}
-	args := []string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields}
+	fields := lvFields
+	if slices.ContainsFunc(known, func(n string) bool { return f.vgs[n].hasVDO() }) {
+		fields += ",vdo_operating_mode" // which an older LVM would reject
+	}
+	args := []string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", fields}
 	if slices.ContainsFunc(known, func(n string) bool { return f.vgs[n].raid.isSet() }) {
 		args = append(args, "--all")
 	}
@@ -184,7 +190,7 @@ func errorText(stderr []byte) string {
 func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provider.ObservedDevice {
 	out := make(map[string]provider.ObservedDevice, len(f.lvs[b.vg]))
 	for name, l := range f.lvs[b.vg] {
-		if name == b.thinPool && l.isThinPool() {
+		if (name == b.thinPool && l.isThinPool()) || (name == vdoPoolName(b) && l.SegType == "vdo-pool") {
 			continue
 		}
 		o := observedDevice(p, b, l)

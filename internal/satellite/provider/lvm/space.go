@@ -77,6 +77,9 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f scanResult) provider
 	if attr(l.Attr, 7) != 'z' {
 		s.UnzeroedChunkKiB = l.Chunk.kib()
 	}
+	if g.hasVDO() {
+		return limitToVDO(s, p, b, f.lvs[b.vg][vdoPoolName(b)])
+	}
 	return s
 }
 

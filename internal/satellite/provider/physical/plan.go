@@ -67,6 +67,11 @@ func (m *Creator) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalSto
 	if err != nil {
 		return o, err
 	}
+	if vdo, ok := creator.(provider.VDOCreator); ok && req.VDOEnable {
+		if err := vdo.CheckVDO(ctx, h); err != nil {
+			return o, err
+		}
+	}
 	if o.Disks, err = scan(ctx, h); err != nil {
 		return o, err
 	}
@@ -130,6 +135,9 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o ObservedState) ([]p
 	want := provider.DevicePool{Kind: req.ProviderKind, Name: PoolName(req)}
 	if !strings.EqualFold(req.RaidLevel, "JBOD") {
 		want.RAIDLevel = req.RaidLevel
+	}
+	if req.VDOEnable {
+		want.VDO = &provider.VDO{LogicalSizeKiB: req.VDOLogicalSizeKiB, SlabSizeKiB: req.VDOSlabSizeKiB}
 	}
 	if want.Args, err = splitArgs(req); err != nil {
 		return nil, err

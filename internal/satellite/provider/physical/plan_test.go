@@ -86,6 +86,9 @@ func TestPlanCreate(t *testing.T) {
 			r.RaidLevel = "RAID5"
 		})},
 		{"VDO", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VDOEnable = true })},
+		{"size without VDO", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+			r.VDOLogicalSizeKiB = 1 << 30
+		})},
 		{"SED", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.Sed = true })},
 		{"force", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
 			r.VGCreateArguments = []string{"--metadatasize 1m -f"}
@@ -95,7 +98,9 @@ func TestPlanCreate(t *testing.T) {
 		})},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		o, err := newCreator().Observe(context.Background(), hostWithoutPool(t), tc.req)
+		h := hostWithoutPool(t)
+		h.Responses = append(h.Responses, plantest.Response{Tool: "modprobe", Exit: 1})
+		o, err := newCreator().Observe(context.Background(), h, tc.req)
 		if err != nil {
 			plantest.WriteError(&b, err)
 			continue

@@ -14,6 +14,7 @@ import (
 // check rejects requests that are invalid regardless of the state of the node.
 func (m *Creator) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, error) {
 	creator, ok := m.creators[req.ProviderKind]
+	_, supportsVDO := creator.(provider.VDOCreator)
 	bad := func(field, cause, fix string) error {
 		return apierror.New(v1.FailInvalidRequest, "field %s is invalid", field).Because("%s", cause).Fix("%s", fix)
 	}
@@ -24,9 +25,11 @@ func (m *Creator) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, err
 			Because("only LVM, LVM_THIN, ZFS and ZFS_THIN support this").Fix("Use one of these kinds.")
 	case len(req.DevicePaths) == 0:
 		return nil, bad("device_paths", "it is empty", "Specify at least one device.")
-	case req.VDOEnable:
-		return nil, bad("vdo_enable", "Holdfast does not create pools on VDO",
-			"Omit it, or create the volume group manually and create a storage pool on it.")
+	case req.VDOEnable && !supportsVDO:
+		return nil, bad("vdo_enable", "the pool is not of kind LVM_THIN",
+			"Use that kind, or omit it. ZFS has its own properties compression and dedup.")
+	case !req.VDOEnable && (req.VDOLogicalSizeKiB != 0 || req.VDOSlabSizeKiB != 0):
+		return nil, bad("vdo_enable", "it is not set, but a size for VDO is", "Set it, or omit the sizes.")
 	case req.Sed:
 		return nil, bad("sed", "Holdfast does not set up self-encrypting drives",
 			"Omit it and use the LUKS layer for encryption.")

@@ -76,9 +76,9 @@ func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 				Because("field 'device_paths' requires absolute paths").Fix("Use a path such as /dev/sdb.")
 		}
 	}
-	if in.VDOEnable || in.Sed {
-		return apierror.New(v1.FailInvalidRequest, "VDO and self-encrypting drives are not available in this version.").
-			Because("field 'vdo_enable' or 'sed' is set").Fix("Omit the field.")
+	if in.Sed {
+		return apierror.New(v1.FailInvalidRequest, "Self-encrypting drives are not available in this version.").
+			Because("field 'sed' is set").Fix("Omit the field, and use the LUKS layer for encryption.")
 	}
 	if in.PoolName == "" {
 		in.PoolName = "linstor_" + in.DevicePaths[0][strings.LastIndexByte(in.DevicePaths[0], '/')+1:]

@@ -52,7 +52,7 @@ operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].raidLevel: it a
 {{- end }}
 {{- range list "vdo" "vdoLogicalSizeKib" "vdoSlabSizeKib" }}
 {{- if get $pool . }}
-operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].{{ . }}: Holdfast does not create VDO pools; create the pool on the nodes yourself, and remove this value and devicePaths
+operator.satelliteSet.storagePools.{{ $kind }}[{{ $pool.name }}].{{ . }}: the image has no VDO tools; create the pool on the nodes yourself, and remove this value and devicePaths
 {{- end }}
 {{- end }}
 {{- end }}
