@@ -64,6 +64,7 @@ func editDamage(tx *model.Tx, remote string, isResolved func(model.Damage) bool,
 // RecordListing records which backups of this cluster are incomplete in a listing of the objects under a
 // prefix. It removes the damage records of backups that no longer exist or are complete again.
 func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalog) {
+	recordPresence(tx, remote, prefix, c)
 	var found []model.Damage
 	for i := range c.Backups {
 		b := &c.Backups[i]

@@ -31,6 +31,10 @@ func LatestOf(w *model.World, d *model.Definition) (out Latest) {
 			if t.Requested.After(failed) {
 				failed, out.Problem = t.Requested, t.Problem
 			}
+		case t.IsGone:
+			if t.Requested.After(failed) {
+				failed, out.Problem = t.Requested, "Backup "+t.Backup+" is no longer in its bucket."
+			}
 		case t.Kind == model.TransferBackup:
 			if t.Requested.After(succeeded) {
 				succeeded = t.Requested

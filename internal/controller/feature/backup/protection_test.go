@@ -147,6 +147,26 @@ func TestRPO(t *testing.T) {
 	})
 }
 
+func TestRPODoesNotCountABackupThatWasDeletedFromTheBucket(t *testing.T) {
+	withBackups(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("PUT", "/v1/resource-definitions/aa",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{prop.KeyBackupRPO: "240"}})
+		time.Sleep(3 * time.Hour) // simulated time
+		key := c.BackUp(v1.BackupCreate{RscName: "aa"}).ID + ".meta"
+		manifest := c.Bucket.Object(key)
+		if err := c.Bucket.Delete(t.Context(), key); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []bool{true, false} {
+			time.Sleep(65 * time.Minute) // simulated time
+			if _, got := c.AlertAbout("RPO"); got != want {
+				t.Errorf("the alert is %t, want %t", got, want)
+			}
+			c.Bucket.Set(key, manifest)
+		}
+	})
+}
+
 func TestRetentionByAge(t *testing.T) {
 	tools.SkipIfShort(t, "it takes seconds")
 	withBackups(t, func(t *testing.T, c *clustertest.Cluster) {

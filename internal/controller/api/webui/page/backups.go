@@ -82,7 +82,7 @@ func latestBackups(w *model.World, volume string) (out []BackupRow) {
 			row.Consistency = s.Consistency
 		}
 		if backingup.MayBeDamaged(w, t) {
-			row.Problem = "It or its base is damaged."
+			row.Problem = "It or its base is damaged or gone."
 		}
 		out = append(out, row)
 	}

@@ -61,9 +61,12 @@ func UpdateOverdue(tx *model.Tx, definition string) {
 	}
 }
 
-// MayBeDamaged reports whether a backup is damaged, or may be an incremental of a damaged backup.
+// MayBeDamaged reports whether a backup is damaged or gone, or may be an incremental of a damaged backup.
 // A backup that began after the damage was found is never based on it.
 func MayBeDamaged(w *model.World, t *model.Transfer) bool {
+	if t.IsGone {
+		return true
+	}
 	remote, ok := w.Remotes.Get(t.Remote)
 	return ok && slices.ContainsFunc(remote.Damage, func(d model.Damage) bool {
 		inChain := t.BaseBackup != "" && model.Key(d.Resource) == model.Key(t.Definition) && t.Requested.Before(d.Since)

@@ -29,6 +29,7 @@ func (s *Service) Effects() feature.Effects {
 		Timers: []operation.Timer{
 			{Name: "progress of the transfers", Wake: wakeTransfers, Run: s.Transfers.poll},
 			{Name: "deletion of released backups", Wake: wakeReleased, Run: s.Transfers.deleteReleased},
+			{Name: "check of the backups for the RPO", Wake: wakePresence, Run: s.Transfers.checkPresence},
 		},
 		Schedule: s.schedule,
 	}
