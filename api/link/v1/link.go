@@ -81,6 +81,8 @@ type Welcome struct {
 	CanRotate bool `json:"can_rotate,omitempty"`
 	// CanTrackWrites reports that the satellite supports DRBDVolume.Day0Bitmap, and that its host allows that.
 	CanTrackWrites bool `json:"can_track_writes,omitempty"`
+	// CanWriteBack reports that the satellite writes back the caches of a volume before it takes a snapshot.
+	CanWriteBack bool `json:"can_write_back,omitempty"`
 	// CanSwitchTLS reports that the satellite supports DRBD.SwitchTLS.
 	CanSwitchTLS bool `json:"can_switch_tls,omitempty"`
 	// ReplicationKey is the public key (PKIX) for NodeTLS.Certificate.

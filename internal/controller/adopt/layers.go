@@ -73,7 +73,7 @@ func (c *conversion) convertLayers() error {
 		if slices.ContainsFunc(s.Nodes, hasCacheOrNVMe) {
 			c.findings = append(c.findings, Finding{
 				Object: describe("snapshot", s.Name) + " of " + describe("resource", s.Definition),
-				Reason: "Holdfast does not support snapshots with a cache or NVMe layer",
+				Reason: "Holdfast cannot take over snapshots with a cache or NVMe layer",
 				Remedy: "Restore it in LINSTOR if you need its data, then delete it.", Blocking: true})
 		}
 	}

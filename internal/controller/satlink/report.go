@@ -38,6 +38,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		CanCopy:              w.CanCopy,
 		CanRotate:            w.CanRotate,
 		CanTrackWrites:       w.CanTrackWrites,
+		CanWriteBack:         w.CanWriteBack,
 		CanSwitchTLS:         w.CanSwitchTLS,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,

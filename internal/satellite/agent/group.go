@@ -151,6 +151,9 @@ func (sn *snapshotter) prepareGroup(ctx context.Context, c link.SnapshotRequest)
 		sn.agent.makeRoomForSnapshots(ctx, resource, spec, w.view)
 		fullCopies, rest := splitFullCopies(groupSteps(w.plan.steps, spec, c.Group))
 		g.steps[resource] = rest
+		if err := sn.writeBackEarly(ctx, resource, rest); err != nil {
+			return link.SnapshotResponse{}, err
+		}
 		if len(fullCopies) == 0 {
 			continue
 		}

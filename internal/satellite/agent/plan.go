@@ -23,6 +23,8 @@ type plannedStep struct {
 	pool string
 	// snapshot is the UUID of the snapshot device that the step operates on.
 	snapshot string
+	// writesBack marks a step that writes back a cache for that snapshot device.
+	writesBack bool
 	// explain translates a tool's error output into an error for the user. It may be nil.
 	explain func(hostio.Cmd, hostio.Result) error
 }

@@ -24,6 +24,11 @@ func (w *planner) planSnapshots(resource string) *resourcePlan {
 		var steps []plannedStep
 		for _, v := range s.Volumes {
 			got, err := w.planSnapshotDevice(resource, s, v, &rep)
+			if takesData := s.Create && v.Suffix == "" && len(got) > 0; takesData && err == nil {
+				var writeBack []plannedStep
+				writeBack, err = w.planWriteBack(resource, v)
+				got = append(writeBack, got...)
+			}
 			if err != nil {
 				rep.Created, rep.Deleted, rep.Problem = false, false, toProblem(err)
 				w.fail(err)

@@ -52,6 +52,13 @@ type Watcher interface {
 	Watch(ctx context.Context, h hostio.Host, changed func(resource string)) error
 }
 
+// Cache is implemented by the cache layers whose volumes can have snapshots.
+type Cache interface {
+	// PlanWriteBack returns the steps after which the lower device has every write that completed before them. They
+	// can be repeated. It returns an error if the running device cannot guarantee that.
+	PlanWriteBack(ctx context.Context, h hostio.Host, resource string, volume int) ([]provider.Step, error)
+}
+
 // Suspender is implemented by layers that can suspend all writes to a resource, so that its data is identical
 // on all nodes while snapshots are taken.
 type Suspender interface {

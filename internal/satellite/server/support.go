@@ -23,6 +23,7 @@ func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	w := wire.Welcome{
 		CanCopy:              true,
 		CanTrackWrites:       true,
+		CanWriteBack:         true,
 		CanSwitchTLS:         true,
 		CanRotate:            true,
 		Program:              cfg.Version,

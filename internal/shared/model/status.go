@@ -90,6 +90,8 @@ type HostInfo struct {
 	CanRotate bool
 	// CanTrackWrites is set if the satellite can create day-0 bitmaps.
 	CanTrackWrites bool
+	// CanWriteBack is set if the satellite can take snapshots of volumes with a cache.
+	CanWriteBack bool
 	// CanSwitchTLS is set if the satellite can turn TLS on or off for an existing connection.
 	CanSwitchTLS bool
 	// Plaintext is set if the connection to the satellite does not use TLS.

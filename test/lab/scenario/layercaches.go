@@ -79,3 +79,29 @@ func (c cluster) checkFlushed(ctx context.Context, t *testing.T, n *vm.Node, sum
 			sums[name])
 	}
 }
+
+// cacheSnapshots takes snapshots of data that is only in a cache, and reads it from a restore and after a rollback.
+func cacheSnapshots(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, n := bringUpLayers(ctx, t, l), l.Node(2)
+	c.allowSlowSnapshots(ctx, t)
+	for key, value := range map[string]string{
+		"Writecache/PoolName": fastPool, "Writecache/Size": "65536", "Cache/CachePool": fastPool,
+	} {
+		c.runCLI(ctx, t, "controller", "set-property", key, value)
+	}
+	for name, layers := range map[string]string{"wc": "drbd,writecache,storage", "ca": "cache,storage"} {
+		c.defineResource(ctx, t, name, "64M", layers)
+		c.placeReplica(ctx, t, name, n)
+		want := overwrite(ctx, t, n, c.awaitDevice(ctx, t, n, name))
+		if name == "wc" && deviceChecksum(ctx, t, n, "/dev/vg/wc_00000") == want {
+			t.Fatal("the data has been written back before the snapshot")
+		}
+		c.runCLI(ctx, t, "snapshot", "create", name, "s1")
+		newer := overwrite(ctx, t, n, c.awaitDevice(ctx, t, n, name))
+		c.runCLI(ctx, t, "resource-definition", "clone", name, name+"-clone")
+		checkSum(t, name+": the clone", deviceChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, name+"-clone")), newer)
+		c.runCLI(ctx, t, "snapshot", "rollback", name, "s1")
+		checkSum(t, name+": after the rollback", deviceChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, name)), want)
+		mustShell(ctx, t, n, "dmsetup ls | grep cache_"+name+"_00000")
+	}
+}

@@ -19,6 +19,8 @@ type Scenario struct {
 	Name string
 	// Nodes is the number of VMs, or 0 for vm.DefaultNodes.
 	Nodes int
+	// Suite is the release of Debian that the scenario needs, or empty for the default.
+	Suite string
 	// Modules lists the out-of-tree kernel modules that the user must provide.
 	Modules []string
 	// NewUtils is true if the user must provide drbd-utils that are newer than Debian's.
@@ -46,6 +48,8 @@ func All() []Scenario {
 		{Name: "holdfast/device-pools", Binaries: true, Run: devicePools},
 		{Name: "holdfast/raid-pools", Binaries: true, Run: raidPools},
 		{Name: "holdfast/raid-levels", Nodes: 1, Binaries: true, Run: stripedRAID},
+		{Name: "holdfast/vdo-missing", Nodes: 1, Binaries: true, Run: vdoMissing},
+		{Name: "holdfast/vdo-pool", Nodes: 1, Suite: vm.NewSuite, Binaries: true, Run: vdoPool},
 		{Name: "holdfast/zfs-pools", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsPools},
 		{Name: "holdfast/zfs-shipped", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsShipped},
 		{Name: "holdfast/power-off-of-one-node", Binaries: true, Run: powerOffOne},
@@ -134,6 +138,7 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/luks-thin", Modules: drbd, Binaries: true, Run: thinLUKS},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},
+		{Name: "layers/cache-snapshots", Modules: drbd, Binaries: true, Run: cacheSnapshots},
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},
 		{Name: "layers/nvme", Binaries: true, Run: nvmeLayer},
 		{Name: "layers/adopt-from-linstor", Nodes: 2, Binaries: true, Run: adoptLayers},

@@ -13,8 +13,10 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
@@ -74,6 +76,29 @@ func (*Layer) Adopts() {}
 
 // Plan implements layer.Layer.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) { return l.kind.Plan(in) }
+
+// PlanWriteBack implements layer.Cache. It needs no step, but refuses a cache that has or may get dirty blocks.
+func (l *Layer) PlanWriteBack(ctx context.Context, h hostio.Host, resource string, volume int) ([]provider.Step, error) {
+	devices, err := devmapper.Scan(ctx, h, l.kind.Target)
+	if err != nil {
+		return nil, err
+	}
+	d := devices[l.kind.DeviceName(resource, volume)]
+	refusal := apierror.New(v1.FailSnapshotsNotSupported, "Cannot take a snapshot of volume %d of resource '%s'.",
+		volume, resource).Ref("RscDfn", resource)
+	dirty, err := dirtyBlocks(d)
+	switch {
+	case err != nil:
+		return nil, refusal.Because("its cache is not running, or has failed").Fix("See 'resource list'.").Wrap(err)
+	case !slices.Contains(d.Status, "writethrough") && !slices.Contains(d.Status, "passthrough"):
+		return nil, refusal.Because("its cache still runs in the mode writeback").
+			Fix("Deactivate and activate the replica, so that %s takes effect.", keyMode)
+	case dirty > 0:
+		return nil, refusal.Because("%d blocks of its cache have yet to be written back", dirty).
+			Fix("Run the command again later.")
+	}
+	return nil, nil
+}
 
 // LowerKiB returns the size rounded up to a multiple of 4 KiB.
 func (*Layer) LowerKiB(_ *link.Resource, _ *link.Volume, sizeKiB int64) (int64, error) {

@@ -15,6 +15,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
@@ -60,6 +61,11 @@ func (*Layer) Adopts() {}
 
 // Plan implements layer.Layer.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) { return l.kind.Plan(in) }
+
+// PlanWriteBack implements layer.Cache. The step fails if the device is not running.
+func (l *Layer) PlanWriteBack(_ context.Context, _ hostio.Host, resource string, volume int) ([]provider.Step, error) {
+	return []provider.Step{devmapper.Flush(l.kind.DeviceName(resource, volume))}, nil
+}
 
 // LowerKiB returns the size rounded up to whole blocks.
 func (*Layer) LowerKiB(_ *link.Resource, _ *link.Volume, sizeKiB int64) (int64, error) {

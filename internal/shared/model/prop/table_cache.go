@@ -27,7 +27,7 @@ func cacheTable() []Property {
 			Help: "Cache replacement policy"},
 		{Key: "Cache/FlushTimeout", Constraint: integer(), Default: "180000", Unit: "milliseconds", in: cacheClasses,
 			Help:     "How long a suspend waits for the cache to be written back",
-			NoEffect: "It has no effect: it limits the pause for a snapshot, and resources with a cache have none."},
+			NoEffect: "It has no effect: Snapshot/MaxPause limits the pause for a snapshot, including the write-back."},
 		{Key: "UpdateCacheInterval", Constraint: integer(), Default: "180", Unit: "seconds", in: ctrl,
 			Help:     "Interval at which the free space of all pools is refreshed",
 			NoEffect: "It has no effect: satellites report the free space of their pools."},

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
@@ -394,7 +395,11 @@ func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.Snapshot
 	if len(d.Stack) == 0 || isOwn {
 		return n.Stack, nil
 	}
-	if !slices.Equal(withoutDRBD(d.Stack), withoutDRBD(n.Stack)) {
+	format := withoutDRBD(d.Stack)
+	if model.Key(s.Definition) == model.Key(d.Name) && !model.HasLayer(d.Stack, v1.LayerTypeBcache) {
+		format = layersetup.WithoutCaches(format) // the replica gets new, empty caches
+	}
+	if !slices.Equal(format, withoutDRBD(n.Stack)) {
 		return nil, apierror.New(v1.FailInvalidLayerStack, "Snapshot '%s' cannot be restored into resource '%s'.",
 			s.Name, d.Name).
 			Because("the resource definition has the layers %s, but the snapshot's data was written with %s",

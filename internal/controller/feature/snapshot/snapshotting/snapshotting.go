@@ -14,6 +14,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -34,16 +35,19 @@ func UnsupportedReason(w *model.World, r *model.Resource, temporary bool) string
 		if l == v1.LayerTypeNvme {
 			return "its storage is accessed over NVMe"
 		}
-		if row, known := capability.LayerOf(l); !known || row.IsCache() {
-			return fmt.Sprintf("the layer %s keeps data outside the backing storage", l)
+		if _, known := capability.LayerOf(l); !known {
+			return fmt.Sprintf("the layer %s may keep data outside the backing storage", l)
 		}
+	}
+	if reason := layersetup.CacheObstacle(w, r); reason != "" {
+		return reason
 	}
 	if len(r.Volumes) == 0 {
 		return "it has no volumes"
 	}
 	for _, v := range r.Volumes {
 		pools := []string{v.Pool}
-		for _, p := range v.Parts {
+		for _, p := range layersetup.SnapshotParts(v) {
 			pools = append(pools, p.Pool)
 		}
 		for _, p := range pools {
@@ -118,7 +122,8 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 		}
 	}
 	for _, r := range replicas {
-		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: r.Stack, Suspicion: tx.Suspicion(d, r.Node)}
+		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: layersetup.WithoutCaches(r.Stack),
+			Suspicion: tx.Suspicion(d, r.Node)}
 		if d.Props[prop.KeySuspectData] != "" {
 			n.Suspicion = model.SuspicionInherited
 		}
@@ -135,7 +140,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 					Pool:      v.Pool,
 					UsableKiB: usableKiB,
 					HeaderKiB: headerKiB,
-					Parts:     slices.Clone(v.Parts),
+					Parts:     layersetup.SnapshotParts(v),
 					Key:       v.Key,
 					FormerKey: v.FormerKey,
 				})

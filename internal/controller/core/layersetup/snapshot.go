@@ -1,0 +1,59 @@
+package layersetup
+
+import (
+	"slices"
+	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// A snapshot of a cached volume is a snapshot of its backing storage, taken while that has all writes. It has no cache
+// layer and no cache devices, so that restores, backups and scrubs treat it like any other.
+
+func isCache(t v1.LayerType) bool {
+	l, _ := capability.LayerOf(t)
+	return l.IsCache()
+}
+
+// WithoutCaches returns the layers of a snapshot of a replica with the given stack.
+func WithoutCaches(stack []v1.LayerType) []v1.LayerType {
+	return slices.DeleteFunc(slices.Clone(stack), isCache)
+}
+
+// SnapshotParts returns the auxiliary devices of a volume that belong in its snapshot.
+func SnapshotParts(v model.Volume) []model.VolumePart {
+	return slices.DeleteFunc(slices.Clone(v.Parts), func(p model.VolumePart) bool {
+		return len(capability.PartOf(p.Suffix).PoolKeys) > 0
+	})
+}
+
+// CacheObstacle returns why the caches of a replica rule out a snapshot, or "".
+func CacheObstacle(w *model.World, r *model.Resource) string {
+	st, _ := w.NodeStatus.Get(r.Node)
+	switch {
+	case !slices.ContainsFunc(r.Stack, isCache):
+		return ""
+	case model.HasLayer(r.Stack, v1.LayerTypeBcache):
+		return "the layer BCACHE keeps data outside the backing storage"
+	case model.HasLayer(r.Stack, v1.LayerTypeWritecache) && !model.HasLayer(r.Stack, v1.LayerTypeDrbd):
+		return "without DRBD, nothing can pause the writes while the layer WRITECACHE is written back"
+	case model.HasLayer(r.Stack, v1.LayerTypeCache) && writesBack(w, r):
+		return "the layer CACHE keeps data outside the backing storage, because Cache/OpMode is writeback"
+	case r.Inactive:
+		return "it is inactive, so its cache cannot be checked"
+	case st == nil || st.Host == nil || !st.Host.CanWriteBack:
+		return "its satellite is too old to write back a cache for a snapshot"
+	}
+	return ""
+}
+
+func writesBack(w *model.World, r *model.Resource) bool {
+	d, _ := w.Definitions.Get(r.Definition)
+	return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+		vd, _ := d.Volume(v.Number)
+		s := newScope(w, d, vd, r, &v)
+		return strings.EqualFold(s.get("Cache/OpMode"), "writeback")
+	})
+}
