@@ -51,6 +51,9 @@ func (*Provider) PlanDelete(
 		steps = append(steps, newStep(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", name),
 			command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(want.UUID), name)))
 	}
+	if have.Notes[noteVDO] != "" {
+		return append(steps, deferRemovalStep(b, want)), nil
+	}
 	remove := newStep(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name),
 		command("lvremove", "--yes", "--select", selectByUUID(want.UUID)+` && lv_role!={"thickorigin"}`, name))
 	remove.Destructive = true

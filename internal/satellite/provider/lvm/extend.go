@@ -20,11 +20,12 @@ const (
 var _ provider.Sweeper = (*Provider)(nil)
 
 // PlanSweep extends the thin pools that are filling up, as far as their volume groups have room. It changes one pool
-// per group, because the pools compete for the same space.
+// per group, because the pools compete for the same space. It also completes the deletions on VDO.
 func (*Provider) PlanSweep(pools []provider.Pool, obs provider.Observation) (out [][]provider.Step) {
 	extended := map[string]bool{}
 	for _, p := range pools {
 		b, err := parseBacking(p)
+		out = append(out, planDiscards(b, obs.Pools[p.Name])...)
 		if err != nil || extended[b.vg] || prop.IsFalse(p.Props[prop.KeyThinAutoExtend]) {
 			continue
 		}

@@ -190,10 +190,14 @@ func errorText(stderr []byte) string {
 func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provider.ObservedDevice {
 	out := make(map[string]provider.ObservedDevice, len(f.lvs[b.vg]))
 	for name, l := range f.lvs[b.vg] {
-		if (name == b.thinPool && l.isThinPool()) || (name == vdoPoolName(b) && l.SegType == "vdo-pool") {
+		isPool := (name == b.thinPool && l.isThinPool()) || (name == vdoPoolName(b) && l.SegType == "vdo-pool")
+		if isPool || deletedUUID(l) != "" {
 			continue
 		}
 		o := observedDevice(p, b, l)
+		if f.vgs[b.vg].hasVDO() && l.Pool != "" {
+			o.Notes[noteVDO] = "true"
+		}
 		if o.Notes[noteThickSnapshot] != "" {
 			// LVM reports the size of the copy-on-write area, but the device is as large as its origin.
 			o.SizeKiB = f.lvs[b.vg][l.Origin].Size.kib()

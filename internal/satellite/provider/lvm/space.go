@@ -78,7 +78,8 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f scanResult) provider
 		s.UnzeroedChunkKiB = l.Chunk.kib()
 	}
 	if g.hasVDO() {
-		return limitToVDO(s, p, b, f.lvs[b.vg][vdoPoolName(b)])
+		s = limitToVDO(s, p, b, f.lvs[b.vg][vdoPoolName(b)])
+		noteDeletedVolumes(&s, b, f.lvs[b.vg])
 	}
 	return s
 }

@@ -20,7 +20,7 @@ import (
 const (
 	// vdoTag marks a volume group whose thin pool is on VDO.
 	vdoTag = "holdfast.vdo"
-	// noteVDO is set in DevicePoolState.Notes if the group has vdoTag.
+	// noteVDO is set in DevicePoolState.Notes and ObservedDevice.Notes if the group has vdoTag.
 	noteVDO = "vdo"
 )
 

@@ -75,3 +75,25 @@ func TestPoolOnVDOCountsOnlyPhysicalSpaceAsFree(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionOnVDODiscardsOnlyAfterTheVolumeIsGone(t *testing.T) {
+	vgs := `{"report":[{"vg":[{"vg_name":"lab","vg_attr":"wz--n-","vg_tags":"holdfast.vdo"}]}]}`
+	lvs := fmt.Sprintf(`{"report":[{"lv":[
+{"lv_name":"pool","vg_name":"lab","segtype":"thin-pool","lv_size":"4096","data_percent":"1","metadata_percent":"1"},
+{"lv_name":"pool-vdo","vg_name":"lab","segtype":"vdo-pool","lv_size":"4096","data_percent":"100"},
+{"lv_name":"vol","vg_name":"lab","pool_lv":"pool","lv_tags":"holdfast.uuid.%[1]s"},
+{"lv_name":"holdfast.deleted.%[2]s","vg_name":"lab","pool_lv":"pool","lv_tags":"holdfast.uuid.%[2]s"},
+{"lv_name":"holdfast.deleted.foreign","vg_name":"lab","pool_lv":"pool"}]}]}`, uuidA, uuidB)
+	h := &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}}}
+	pools := []provider.Pool{thinPool()}
+	obs, err := lvm.New().Scan(t.Context(), h, pools)
+	if err != nil {
+		t.Fatal(err)
+	}
+	have := obs.Devices[thinPool().Name]["vol"]
+	got := plantest.FormatPlan(lvm.New().PlanDelete(thinPool(), provider.Volume{Name: "vol", UUID: uuidA}, &have))
+	for _, steps := range lvm.New().PlanSweep(pools, obs) {
+		got += "== sweep\n" + plantest.FormatPlan(steps, nil)
+	}
+	plantest.CheckGolden(t, "vdo-delete", got)
+}
