@@ -48,7 +48,7 @@ func arbitrate(w *model.World, r *model.Resource, st *model.ResourceStatus) link
 	}
 	for _, l := range st.DRBD.Links {
 		peer, exists := w.Resources.Get(r.Definition, l.Peer)
-		if !exists || l.State == drbd.Connected {
+		if !exists || peer.DRBD == nil || l.State == drbd.Connected {
 			continue
 		}
 		switch against := arbitrateAgainst(w, st, peer); against {
@@ -72,12 +72,12 @@ func arbitrateAgainst(w *model.World, st *model.ResourceStatus, peer *model.Reso
 		return link.ArbitrationContinue
 	}
 	switch {
-	case !isReporting && replica.MayBePrimary(w, peer): // only its satellite is down
-		return ""
-	case !isReporting: // it is down or alone, and has no quorum
-		return link.ArbitrationContinue
 	case peer.DRBD.Arbitration != "":
 		return yieldIf(peer.DRBD.Arbitration == link.ArbitrationContinue)
+	case !isReporting && !st.DRBD.Separation.IsFirst && mayContinueUnseen(w, st, peer):
+		return ""
+	case !isReporting: // it is down, or it waits for a decision
+		return link.ArbitrationContinue
 	case other.DRBD.Separation != nil:
 		return yieldIf(other.DRBD.Separation.CanContinue && comparePrecedence(other, st) > 0)
 	case replica.IsConnected(w, st.Definition, peer.Node, st.Node),
@@ -89,6 +89,23 @@ func arbitrateAgainst(w *model.World, st *model.ResourceStatus, peer *model.Reso
 	// If the peer was the first Primary, it may have continued without the controller, and closed the device since.
 	hasData := membership.IsDiskless(peer) || replica.IsUpToDate(w, peer)
 	return yieldIf(!st.DRBD.Separation.IsFirst && replica.ReportsQuorum(other) && hasData)
+}
+
+// mayContinueUnseen reports whether a peer that does not report may have quorum. It then continues by itself if it was
+// the first Primary.
+func mayContinueUnseen(w *model.World, st *model.ResourceStatus, peer *model.Resource) bool {
+	d, _ := w.Definitions.Get(peer.Definition)
+	if w.Online(peer.Node) || replica.IsNodeUndecided(w, peer.Node) {
+		return true
+	}
+	if !replica.UsesQuorum(w, d) {
+		// A node that has closed the device is as free to open it as any other without quorum.
+		return st.DRBD.Role == drbd.RolePrimary
+	}
+	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+		isKnownToMissPeer := replica.IsUpWithoutPeer(w, st.Definition, l.Peer, peer.Node)
+		return l.State == drbd.Connected && !isKnownToMissPeer
+	})
 }
 
 // comparePrecedence returns a positive number if the separated replica a continues rather than b. A live migration

@@ -2,6 +2,7 @@ package faults_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -159,8 +160,43 @@ func TestOnlyTheSourceContinuesWithoutAController(t *testing.T) {
 	})
 }
 
+func TestTargetWaitsForTheSatelliteOfASourceThatHasContinued(t *testing.T) {
+	for _, silent := range [][]string{{source}, {source, third}} {
+		t.Run(fmt.Sprint(silent), func(t *testing.T) {
+			runMigrations(t, func(m migration) {
+				m.StopController()
+				m.Network.Cut(source, target)
+				time.Sleep(35 * time.Second)
+				m.expectWrite(source, nil)
+				m.release(source)
+				for _, node := range silent {
+					m.Node(node).Stop()
+				}
+				m.StartController()
+				time.Sleep(10 * time.Minute)
+				m.expectWrite(target, simhost.ErrSuspended)
+			})
+		})
+	}
+}
+
+func TestWithoutQuorumTheTargetDoesNotContinueBesideASilentSource(t *testing.T) {
+	runMigrations(t, func(m migration) {
+		m.Must("PUT", dataPath, v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
+		m.Node(source).Stop()
+		m.Network.Isolate(source)
+		time.Sleep(time.Minute)
+		m.expectWrite(target, simhost.ErrSuspended)
+		m.release(target)
+		time.Sleep(time.Second)
+		m.expectWrite(target, nil)
+	})
+}
+
 func TestSnapshotDoesNotEndTheSuspension(t *testing.T) {
 	runMigrations(t, func(m migration) {
+		m.ExpectRejected("POST", dataPath+"/snapshots", v1.Snapshot{Name: "s1"}, "two nodes")
 		m.Network.Cut(source, target)
 		time.Sleep(2 * time.Second)
 		m.ExpectRejected("POST", dataPath+"/snapshots", v1.Snapshot{Name: "s1"})

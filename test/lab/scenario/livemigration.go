@@ -123,3 +123,19 @@ func migrationLosesLink(setUp func(context.Context, *testing.T, *vm.Lab) cluster
 	}
 	return Scenario{Name: "migration/link-lost-beside-" + third, Run: run}
 }
+
+// cutoverLosesLink closes the device on the source before DRBD has noticed that its link to the target is cut. The
+// virtual machine runs on the target by then, and must be able to continue.
+func cutoverLosesLink(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := twoReplicasAndClient(ctx, t, l)
+	m := c.startMigration(ctx, t, c.newRegions(ctx, t, l.Node(2)), l.Node(2), l.Node(3))
+	m.write(ctx, t, m.source, 1)
+	noError(t, l.Partition(ctx, 2, 3))
+	m.close(ctx, t, c, m.source)
+	m.write(ctx, t, m.target, 2)
+	m.check(ctx, t, m.target)
+	noError(t, l.Heal(ctx))
+	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
+	m.close(ctx, t, c, m.target)
+	m.check(ctx, t, l.Nodes()...)
+}

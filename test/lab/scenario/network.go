@@ -14,6 +14,7 @@ func networkScenarios(drbd []string) []Scenario {
 	all := []Scenario{
 		{Name: "migration/live", Run: liveMigration},
 		{Name: "migration/node-lost", Run: migrationLosesNode},
+		{Name: "migration/link-lost-at-cutover", Run: cutoverLosesLink},
 		migrationLosesLink(threeReplicas, upToDate),
 		migrationLosesLink(twoReplicasAndClient, diskless),
 		{Name: "network/protocol-a", Run: protocolA},

@@ -89,7 +89,7 @@ func (t *Taker) Take(ctx context.Context, group string) (out operation.EffectRes
 	}
 	w := t.cfg.Engine.World()
 	nodes, err := resourcesByNode(w, group)
-	if err != nil {
+	if err := cmp.Or(err, checkFencing(w, resources)); err != nil {
 		return out, err
 	}
 	prepared, err := t.prepare(ctx, group, nodes)
@@ -109,6 +109,9 @@ func (t *Taker) Take(ctx context.Context, group string) (out operation.EffectRes
 	if err == nil {
 		frozen, out.FreezeError = t.freeze(ctx, group, prepared.inUse)
 		out.Consistency = consistencyOf(prepared.inUse, hooked, frozen)
+		err = checkFencing(t.cfg.Engine.World(), resources) // the earlier phases can take minutes
+	}
+	if err == nil {
 		suspended, err = t.runPhase(ctx, wire.SnapshotSuspend, group, nodes)
 	}
 	if err == nil {
@@ -291,26 +294,35 @@ func resourcesByNode(w *model.World, group string) (map[string][]string, error) 
 				}
 				continue
 			}
-			if err := checkNotFenced(w, r); err != nil {
-				return nil, err
-			}
 			add(r.Node, s.Definition)
 		}
 	}
 	return out, nil
 }
 
-// checkNotFenced refuses a replica that is suspended for fencing. DRBD ends all kinds of suspension at once, so the
-// snapshot would let the node write although its peer may be writing too.
-func checkNotFenced(w *model.World, r *model.Resource) error {
-	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || st.DRBD == nil || !slices.Contains(st.DRBD.Suspended, drbd.SuspendedForFencing) {
-		return nil
+// checkFencing refuses resources whose I/O is suspended for fencing, or would be if a connection failed now. DRBD ends
+// all kinds of suspension at once, so the end of the snapshot would let two separated Primaries write.
+func checkFencing(w *model.World, resources []string) error {
+	for _, name := range resources {
+		refusal := apierror.New(v1.FailInUse, "The snapshot was not created.").Ref("RscDfn", name)
+		for r := range w.Resources.Under(name) {
+			st, ok := w.ResourceStatus.Get(name, r.Node)
+			if !ok || st.DRBD == nil || !w.Online(r.Node) {
+				continue
+			}
+			if slices.Contains(st.DRBD.Suspended, drbd.SuspendedForFencing) {
+				return refusal.Because("node '%s' has suspended the I/O of resource '%s' until a lost peer is fenced",
+					r.Node, name).Fix("Run the command again once 'resource list' no longer shows the suspension.")
+			}
+			isPrimary := func(l wire.DRBDLink) bool { return l.Role == drbd.RolePrimary }
+			if st.DRBD.Role == drbd.RolePrimary && slices.ContainsFunc(st.DRBD.Links, isPrimary) {
+				return refusal.Because("two nodes have resource '%s' open, and a snapshot would keep them from "+
+					"stopping if they lost each other", name).
+					Fix("Run the command again after the live migration, or close the device on one node.")
+			}
+		}
 	}
-	return apierror.New(v1.FailNotConnected, "The snapshot was not created.").
-		Because("node '%s' has suspended the I/O of resource '%s' until a lost peer is fenced", r.Node, r.Definition).
-		Fix("Run the command again once 'resource list' no longer shows the suspension.").
-		Ref("Node", r.Node).Ref("RscDfn", r.Definition)
+	return nil
 }
 
 // checkInSync rejects snapshots of replicas that do not hold the same data, because it would be impossible to
