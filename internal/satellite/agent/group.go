@@ -40,6 +40,8 @@ type snapshotGroup struct {
 	volumes map[string][]int
 	// copySources lists the devices of which the prepare phase has made full copies.
 	copySources []copySource
+	// fullCopies holds the steps that have made them, by resource.
+	fullCopies map[string][]plannedStep
 	// openDevices holds the device paths of the resources that are in use, by resource.
 	openDevices map[string][]string
 	hooks       snapshotHooks
@@ -122,6 +124,7 @@ func (sn *snapshotter) prepareGroup(ctx context.Context, c link.SnapshotRequest)
 		steps:       map[string][]plannedStep{},
 		volumes:     map[string][]int{},
 		openDevices: map[string][]string{},
+		fullCopies:  map[string][]plannedStep{},
 	}
 	for _, resource := range c.Resources {
 		sn.agent.mu.Lock()
@@ -150,8 +153,9 @@ func (sn *snapshotter) prepareGroup(ctx context.Context, c link.SnapshotRequest)
 		}
 		sn.agent.makeRoomForSnapshots(ctx, resource, spec, w.view)
 		fullCopies, rest := splitFullCopies(groupSteps(w.plan.steps, spec, c.Group))
-		g.steps[resource] = rest
-		if err := sn.writeBackEarly(ctx, resource, rest); err != nil {
+		g.steps[resource], g.fullCopies[resource] = rest, fullCopies
+		// This leaves little to write back while I/O is suspended.
+		if err := sn.writeBack(ctx, resource, rest); err != nil {
 			return link.SnapshotResponse{}, err
 		}
 		if len(fullCopies) == 0 {
@@ -363,6 +367,12 @@ func (sn *snapshotter) takeGroup(ctx context.Context, group string) error {
 		return groupExpiredError()
 	}
 	sn.heartbeat(group)
+	for resource, steps := range g.fullCopies {
+		// A write since the copy is noticed only once it has left the cache.
+		if err := sn.writeBack(ctx, resource, steps); err != nil {
+			return err
+		}
+	}
 	if err := sn.checkSourcesUnchanged(ctx, g); err != nil {
 		return err
 	}

@@ -41,9 +41,8 @@ func (w *planner) planWriteBack(resource string, v link.SnapshotVolume) (out []p
 	return out, nil
 }
 
-// writeBackEarly runs the write-backs among the steps of a snapshot once before I/O is suspended, which leaves them
-// little to do during the pause.
-func (sn *snapshotter) writeBackEarly(ctx context.Context, resource string, steps []plannedStep) error {
+// writeBack runs only the write-backs among the steps of a snapshot.
+func (sn *snapshotter) writeBack(ctx context.Context, resource string, steps []plannedStep) error {
 	for _, st := range slices.DeleteFunc(slices.Clone(steps), func(st plannedStep) bool { return !st.writesBack }) {
 		if err := provider.Execute(ctx, sn.agent.cfg.Host, st.Step); err != nil {
 			return stepError(resource, st, err)

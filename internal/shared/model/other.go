@@ -139,6 +139,8 @@ type SnapshotNode struct {
 	// metadata, or 0 without DRBD.
 	Stack     []v1.LayerType `json:",omitempty"`
 	PeerSlots int            `json:",omitempty"`
+	// CachedStack is the source replica's stack if that had caches, which Stack omits.
+	CachedStack []v1.LayerType `json:",omitempty"`
 	// Created is when the satellite reported the snapshot as taken; nil until then.
 	Created *time.Time `json:",omitempty"`
 	// TakeOver is the grant to put Holdfast's ownership tag on snapshots that LINSTOR took. Such a snapshot

@@ -95,3 +95,13 @@ func TestSnapshotIsRefusedWhileTheCacheStillWritesBack(t *testing.T) {
 		c.ExpectRejected("POST", cachedPath+"/snapshots", v1.Snapshot{Name: "s1"}, "writeback")
 	})
 }
+
+func TestRollbackIsRefusedIfTheCacheCannotBeCreatedAgain(t *testing.T) {
+	withCachedVolume(t, "DRBD,WRITECACHE,STORAGE", "writethrough", func(_ *testing.T, c *clustertest.Cluster) {
+		c.Must("POST", cachedPath+"/snapshots", v1.Snapshot{Name: "s1"})
+		c.WriteData("n1", "newer")
+		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{DeleteProps: []string{"Writecache/PoolName"}})
+		c.ExpectRejected("POST", cachedPath+"/snapshot-rollback/s1", v1.SnapshotRollback{}, "Writecache/PoolName")
+		c.ExpectReads("newer", "n1")
+	})
+}

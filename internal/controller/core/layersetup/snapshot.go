@@ -57,3 +57,11 @@ func writesBack(w *model.World, r *model.Resource) bool {
 		return strings.EqualFold(s.get("Cache/OpMode"), "writeback")
 	})
 }
+
+// CheckCachePools returns an error if the caches of a new volume of r have no storage pool.
+func CheckCachePools(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource) error {
+	if !slices.ContainsFunc(r.Stack, isCache) {
+		return nil
+	}
+	return PrepareVolume(w, d, vd, r, &model.Volume{Number: vd.Number})
+}

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
@@ -390,16 +389,17 @@ func isEvacuating(w *model.World, node string) bool {
 // must match, because they determine the format of the data, for example its encryption.
 func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.SnapshotNode) ([]v1.LayerType, error) {
 	// A replica can have other layers than its definition, and keeps them when it returns to its own snapshot.
-	isOwn := model.Key(s.Definition) == model.Key(d.Name) &&
-		slices.ContainsFunc(s.Nodes, func(o model.SnapshotNode) bool { return slices.Equal(o.Stack, d.Stack) })
+	hasLayersOfDefinition := func(o model.SnapshotNode) bool {
+		return slices.Equal(o.Stack, d.Stack) || slices.Equal(o.CachedStack, d.Stack)
+	}
+	isOwn := model.Key(s.Definition) == model.Key(d.Name) && slices.ContainsFunc(s.Nodes, hasLayersOfDefinition)
+	if isOwn && n.CachedStack != nil {
+		return n.CachedStack, nil // with new, empty caches
+	}
 	if len(d.Stack) == 0 || isOwn {
 		return n.Stack, nil
 	}
-	format := withoutDRBD(d.Stack)
-	if model.Key(s.Definition) == model.Key(d.Name) && !model.HasLayer(d.Stack, v1.LayerTypeBcache) {
-		format = layersetup.WithoutCaches(format) // the replica gets new, empty caches
-	}
-	if !slices.Equal(format, withoutDRBD(n.Stack)) {
+	if !slices.Equal(withoutDRBD(d.Stack), withoutDRBD(n.Stack)) {
 		return nil, apierror.New(v1.FailInvalidLayerStack, "Snapshot '%s' cannot be restored into resource '%s'.",
 			s.Name, d.Name).
 			Because("the resource definition has the layers %s, but the snapshot's data was written with %s",

@@ -124,6 +124,9 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	for _, r := range replicas {
 		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: layersetup.WithoutCaches(r.Stack),
 			Suspicion: tx.Suspicion(d, r.Node)}
+		if len(n.Stack) < len(r.Stack) {
+			n.CachedStack = r.Stack
+		}
 		if d.Props[prop.KeySuspectData] != "" {
 			n.Suspicion = model.SuspicionInherited
 		}
