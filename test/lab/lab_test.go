@@ -35,8 +35,8 @@ func TestLab(t *testing.T) {
 	}
 	ran := 0
 	for _, suite := range []string{"", vm.NewSuite} {
-		ofSuite := slices.DeleteFunc(slices.Clone(scenarios), func(s scenario.Scenario) bool { return s.Suite != suite })
-		if len(ofSuite) > 0 {
+		isOther := func(s scenario.Scenario) bool { return s.Suite != suite }
+		if ofSuite := slices.DeleteFunc(slices.Clone(scenarios), isOther); len(ofSuite) > 0 {
 			ran += runInLab(ctx, t, config.WithSuite(suite), ofSuite)
 		}
 	}

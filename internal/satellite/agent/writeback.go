@@ -27,7 +27,7 @@ func (w *planner) planWriteBack(resource string, v link.SnapshotVolume) (out []p
 		}
 		cache, ok := w.a.layers[kind].layer.(layer.Cache)
 		if !ok {
-			return nil, apierror.New(v1.FailSnapshotsNotSupported, "Cannot take a snapshot of resource '%s'.", resource).
+			return nil, apierror.New(v1.FailSnapshotsNotSupported, "Resource '%s' cannot have snapshots.", resource).
 				Because("the layer %s cannot be written back", kind).Fix("Use a replica without that layer.")
 		}
 		steps, err := cache.PlanWriteBack(w.ctx, w.a.cfg.Host, resource, v.Number)

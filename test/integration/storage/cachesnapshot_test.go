@@ -29,7 +29,8 @@ func withCachedVolume(t *testing.T, stack, mode string, test func(*testing.T, *c
 			time.Sleep(time.Minute) // simulated time
 			c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
 			c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{
-				"Writecache/PoolName": "pool", "Writecache/Size": "20%", "Cache/CachePool": "pool", "Cache/OpMode": mode}})
+				"Writecache/PoolName": "pool", "Writecache/Size": "20%",
+				"Cache/CachePool": "pool", "Cache/OpMode": mode}})
 			d := &v1.ResourceDefinition{Name: "data"}
 			for l := range strings.SplitSeq(stack, ",") {
 				d.LayerData = append(d.LayerData, v1.ResourceDefinitionLayer{Type: v1.LayerType(l)})
@@ -80,7 +81,8 @@ func TestSnapshotOfACachedVolumeHasAllWrites(t *testing.T) {
 }
 
 func TestSnapshotIsRefusedIfTheCacheCannotBeWrittenBack(t *testing.T) {
-	for stack, cause := range map[string]string{"WRITECACHE,STORAGE": "without DRBD", "DRBD,CACHE,STORAGE": "writeback"} {
+	causes := map[string]string{"WRITECACHE,STORAGE": "without DRBD", "DRBD,CACHE,STORAGE": "writeback"}
+	for stack, cause := range causes {
 		withCachedVolume(t, stack, "writeback", func(_ *testing.T, c *clustertest.Cluster) {
 			c.ExpectRejected("POST", cachedPath+"/snapshots", v1.Snapshot{Name: "s1"}, cause)
 		})
@@ -100,7 +102,8 @@ func TestRollbackIsRefusedIfTheCacheCannotBeCreatedAgain(t *testing.T) {
 	withCachedVolume(t, "DRBD,WRITECACHE,STORAGE", "writethrough", func(_ *testing.T, c *clustertest.Cluster) {
 		c.Must("POST", cachedPath+"/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n1", "newer")
-		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{DeleteProps: []string{"Writecache/PoolName"}})
+		c.Must("POST", "/v1/controller/properties",
+			v1.ControllerPropsModify{DeleteProps: []string{"Writecache/PoolName"}})
 		c.ExpectRejected("POST", cachedPath+"/snapshot-rollback/s1", v1.SnapshotRollback{}, "Writecache/PoolName")
 		c.ExpectReads("newer", "n1")
 	})

@@ -55,7 +55,8 @@ func vdoPool(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, n.PowerOn(ctx))
 	c.startDaemons(ctx, t)
 	c.awaitOnline(ctx, t)
-	checkSum(t, "after a power failure", mustShell(ctx, t, n, readAll+c.awaitDevice(ctx, t, n, "copies")+" | cksum"), want)
+	dev = c.awaitDevice(ctx, t, n, "copies")
+	checkSum(t, "after a power failure", mustShell(ctx, t, n, readAll+dev+" | cksum"), want)
 	if free := freeMiB(ctx, t, n); emptyMiB > 1536 || free < emptyMiB*3/4 {
 		t.Errorf("1536 MiB of copies have reduced the free space from %d to %d MiB", emptyMiB, free)
 	}

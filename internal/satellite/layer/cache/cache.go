@@ -78,7 +78,9 @@ func (*Layer) Adopts() {}
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) { return l.kind.Plan(in) }
 
 // PlanWriteBack implements layer.Cache. It needs no step, but refuses a cache that has or may get dirty blocks.
-func (l *Layer) PlanWriteBack(ctx context.Context, h hostio.Host, resource string, volume int) ([]provider.Step, error) {
+func (l *Layer) PlanWriteBack(
+	ctx context.Context, h hostio.Host, resource string, volume int,
+) ([]provider.Step, error) {
 	devices, err := devmapper.Scan(ctx, h, l.kind.Target)
 	if err != nil {
 		return nil, err

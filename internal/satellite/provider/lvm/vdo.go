@@ -121,7 +121,8 @@ func checkSameVDO(want vdo, have provider.DevicePoolState, b backing) error {
 func createThinPoolOnVDO(want provider.DevicePool, have provider.DevicePoolState, v vdo, b backing) []provider.Step {
 	create := func(why, name string, args ...string) provider.Step {
 		common := []string{"--yes", "--addtag", poolTagPrefix + want.Name, "--name", name}
-		return newStep(provider.EffectCreate, why+b.qualifiedName(name), command("lvcreate", append(common, args...)...))
+		c := command("lvcreate", append(common, args...)...)
+		return newStep(provider.EffectCreate, why+b.qualifiedName(name), c)
 	}
 	var steps []provider.Step
 	if have.Notes[noteUnassembledMetadata] == "" {
@@ -133,7 +134,8 @@ func createThinPoolOnVDO(want provider.DevicePool, have provider.DevicePoolState
 		if v.logicalKiB > 0 {
 			args = append(args, "--virtualsize", formatKiB(v.logicalKiB))
 		}
-		steps = append(steps, create("create VDO volume ", b.thinPool, append(args, b.qualifiedName(vdoPoolName(b)))...))
+		args = append(args, b.qualifiedName(vdoPoolName(b)))
+		steps = append(steps, create("create VDO volume ", b.thinPool, args...))
 	}
 	return append(steps, assembleThinPool(b))
 }

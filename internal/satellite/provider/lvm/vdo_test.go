@@ -63,7 +63,8 @@ func TestPoolOnVDOCountsOnlyPhysicalSpaceAsFree(t *testing.T) {
 {"lv_name":"pool","vg_name":"lab","segtype":"thin-pool","lv_size":"%d","data_percent":"10","metadata_percent":"1"},
 {"lv_name":"pool-vdo","vg_name":"lab","segtype":"vdo-pool","lv_size":"%d","data_percent":%q,
 "vdo_operating_mode":%q}]}]}`, 1000*gib<<10, 100*gib<<10, c.usage, c.mode)
-		h := &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}}}
+		h := &plantest.Host{T: t,
+			Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}}}
 		obs, err := lvm.New().Scan(t.Context(), h, []provider.Pool{thinPool()})
 		if err != nil {
 			t.Fatal(err)

@@ -1,8 +1,8 @@
 package lvm
 
 // Removing a thin volume only drops its mappings, so VDO would keep its blocks forever. They must be discarded first.
-// That takes long and cannot be undone, so the deletion only renames the volume, which is atomic, and the sweep does the
-// rest.
+// That takes long and cannot be undone, so the deletion only renames the volume, which is atomic, and the sweep does
+// the rest.
 
 import (
 	"maps"
