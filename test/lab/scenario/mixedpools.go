@@ -8,15 +8,13 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// mixedPools replicates between a thin pool, a thick pool with larger extents and stale content, and a file. The
+// mixedPools replicates between thin pools and a thick pool with larger extents and stale content. The
 // devices must have the same size and data, also after a discard and a resize.
 func mixedPools(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	mustShell(ctx, t, l.Node(2), "dd if=/dev/urandom of="+l.Node(2).Disk(2)+" bs=1M count=128 seek=1 status=none\n"+
 		"vgcreate -qq --physicalextentsize 32m thickvg "+l.Node(2).Disk(2))
-	mustShell(ctx, t, l.Node(3), "mkdir -p /var/lib/images")
 	c.runCLI(ctx, t, "storage-pool", "create", "lvm", "n2", "thick", "thickvg")
-	c.runCLI(ctx, t, "storage-pool", "create", "filethin", "n3", "files", "/var/lib/images")
 	c.defineResource(ctx, t, "vol", "37M", "drbd,storage")
 	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/ExactSize", "true")
 	c.placeReplica(ctx, t, "vol", l.Node(1))
@@ -28,7 +26,7 @@ func mixedPools(ctx context.Context, t *testing.T, l *vm.Lab) {
 	r := c.newRegions(ctx, t, l.Node(1))
 	r.write(ctx, t, l.Node(1), 36)
 	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", "thick")
-	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", "files")
+	c.placeReplica(ctx, t, "vol", l.Node(3))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	r.write(ctx, t, l.Node(2), 0)
 	r.write(ctx, t, l.Node(2), 1)

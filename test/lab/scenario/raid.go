@@ -14,6 +14,7 @@ const replaceRAIDDisk = `vgextend $vg $new
 for lv in $(lvs -a --noheadings -o lv_name -S 'segtype=~raid' $vg | tr -d '[]'); do
 	lvconvert --yes --repair $vg/$lv
 done
+if lvs -a $vg | grep pmspare; then lvremove --yes $vg/lvol0_pmspare; fi
 vgreduce --removemissing $vg`
 
 // raidPools creates a thin and a thick pool with RAID1. Each loses a disk, must keep its data across a reboot, and is

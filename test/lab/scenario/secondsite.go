@@ -63,7 +63,7 @@ holdfast controller set-property Snapshot/MaxPause 60`)
 	for i, n := range l.Nodes() {
 		other := l.Node(2 - i)
 		warning := mustShell(ctx, t, n, "holdfast remote create linstor other https://"+other.Addr(vm.NetA)+
-			":3371 --token "+lastLine(g.run(ctx, other, "from-other-site")))
+			":3371 --token "+lastLine(g.run(ctx, other, "from-other-site"))+" 2>&1")
 		mustShell(ctx, t, n, "holdfast remote modify linstor other "+confirmation.FindString(warning))
 	}
 }

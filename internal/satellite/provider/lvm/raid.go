@@ -172,7 +172,8 @@ func degradation(g volumeGroup) string {
 
 func repairAdvice(g volumeGroup) string {
 	return fmt.Sprintf("Run 'vgextend %s NEW_DISK', then 'lvconvert --yes --repair %[1]s/VOLUME' for each volume in "+
-		"\"lvs -a -S 'segtype=~raid' %[1]s\", and finally 'vgreduce --removemissing %[1]s'.", g.Name)
+		"\"lvs -a -S 'segtype=~raid' %[1]s\", 'lvremove --yes %[1]s/lvol0_pmspare' if it has a thin pool, and finally "+
+		"'vgreduce --removemissing %[1]s'.", g.Name)
 }
 
 func extensionOfRAIDError(b backing) error {
