@@ -144,15 +144,9 @@ func (d *DRBD) linkSteps(
 				return nil
 			}, "drbdsetup net-options %s %d --set-defaults%s", r.name, id, optionWords(w.opts))
 		}
-		if w.paths = old.inKernelOrder(w.paths); !slices.Equal(old.paths, w.paths) {
+		if paths := old.inKernelOrder(w.paths); !slices.Equal(old.paths, paths) {
 			add(func() *hostio.Result {
-				if old.refusesPaths(w.paths) {
-					f := fail(10, "%s: Failure: (162) Invalid configuration request\nadditional info from kernel:\n"+
-						"del_path on transport failed", r.name)
-					return &f
-				}
-				old.paths = nil
-				return old.addPaths(w.paths...)
+				return old.replacePaths(paths)
 			}, "drbdsetup new-path %s %d", r.name, id)
 		}
 		for nr, p := range w.vols {

@@ -40,10 +40,16 @@ func (r *drbdRes) pathConflict(p drbdPath) string {
 	return ""
 }
 
-// refusesPaths reports whether changing to the given paths would delete the established one. drbdadm disconnects
-// first only if the connection has a single path.
-func (l *drbdLink) refusesPaths(paths []drbdPath) bool {
-	return l.state == linkConnected && len(l.paths) > 1 && !slices.Contains(paths, l.paths[l.established])
+// replacePaths fails if it would delete the established path. drbdadm disconnects first only if the connection has a
+// single path.
+func (l *drbdLink) replacePaths(paths []drbdPath) *hostio.Result {
+	if l.state == linkConnected && len(l.paths) > 1 && !slices.Contains(paths, l.paths[l.established]) {
+		f := fail(10, "%s: Failure: (162) Invalid configuration request\nadditional info from kernel:\n"+
+			"del_path on transport failed", l.res.name)
+		return &f
+	}
+	l.paths = nil
+	return l.addPaths(paths...)
 }
 
 // inKernelOrder returns the paths in the order that adjust leaves them in: it appends the new ones.

@@ -9,24 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// A snapshot of a cached volume is a snapshot of its backing storage, taken while that has all writes. It has no cache
-// layer and no cache devices, so that restores, backups and scrubs treat it like any other.
-
 func isCache(t v1.LayerType) bool {
 	l, _ := capability.LayerOf(t)
 	return l.IsCache()
-}
-
-// WithoutCaches returns the layers of a snapshot of a replica with the given stack.
-func WithoutCaches(stack []v1.LayerType) []v1.LayerType {
-	return slices.DeleteFunc(slices.Clone(stack), isCache)
-}
-
-// SnapshotParts returns the auxiliary devices of a volume that belong in its snapshot.
-func SnapshotParts(v model.Volume) []model.VolumePart {
-	return slices.DeleteFunc(slices.Clone(v.Parts), func(p model.VolumePart) bool {
-		return len(capability.PartOf(p.Suffix).PoolKeys) > 0
-	})
 }
 
 // CacheObstacle returns why the caches of a replica rule out a snapshot, or "".

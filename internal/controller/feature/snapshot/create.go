@@ -10,7 +10,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
@@ -203,7 +202,7 @@ func checkSource(w *model.World, r *model.Resource, opts sourceOptions) *apierro
 		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node),
 			"Bring its satellite online.")
 	}
-	if reason := layersetup.CacheObstacle(w, r); reason != "" {
+	if reason := replica.CacheObstacle(w, r); reason != "" {
 		return reject(v1.FailSnapshotsNotSupported, reason,
 			"Snapshots need an active replica with WRITECACHE below DRBD, or with CACHE in the mode writethrough.")
 	}

@@ -70,15 +70,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 			l.resetStall(in.Resource.Name, *out.RestartedResync)
 		}
 	}
-	for _, n := range failed {
-		out.Waiting = append(out.Waiting, failedDiskMessage(n))
-	}
-	for _, n := range desired.PendingVolumes {
-		out.Waiting = append(out.Waiting, fmt.Sprintf("Volume %d will be added once its disk has been created.", n))
-	}
-	for _, n := range slices.Sorted(maps.Keys(in.Goals)) {
-		out.Waiting = append(out.Waiting, keptDiskMessage(n))
-	}
+	out.Waiting = append(out.Waiting, diskWaits(failed, desired.PendingVolumes, in.Goals)...)
 	scrub := l.planHistory(in.Resource.DRBD.Scrub, &desired, &o, probed, &out)
 	res := report.output(out)
 	res.DRBD.Scrub, res.DRBD.LostMarks = scrub, l.reportLostMarks(in.Resource.Name)
@@ -87,6 +79,20 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	}
 	res.DRBD.DiskKept = len(in.Goals) > 0 && len(res.Steps) == 0
 	return res, nil
+}
+
+// diskWaits describes what the failed, the pending and the kept disks are waiting for.
+func diskWaits(failed, pending []int, kept layer.Goals) (out []string) {
+	for _, n := range failed {
+		out = append(out, failedDiskMessage(n))
+	}
+	for _, n := range pending {
+		out = append(out, fmt.Sprintf("Volume %d will be added once its disk has been created.", n))
+	}
+	for _, n := range slices.Sorted(maps.Keys(kept)) {
+		out = append(out, keptDiskMessage(n))
+	}
+	return out
 }
 
 // Recover rolls back to the last configuration that DRBD accepted.

@@ -1,6 +1,7 @@
 package drbd
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -34,9 +35,7 @@ func (old primaryRecord) next(s State, now time.Time) (r primaryRecord) {
 	isAlone := len(r.peers) == 0 && !s.Suspended.Fencing
 	r.isFirst = s.Role == drbd.RolePrimary && (old.isFirst || isAlone)
 	if s.Suspended.Fencing {
-		if r.suspendedSince = old.suspendedSince; r.suspendedSince.IsZero() {
-			r.suspendedSince = now
-		}
+		r.suspendedSince = cmp.Or(old.suspendedSince, now)
 	}
 	return r
 }

@@ -28,7 +28,10 @@ const (
 const (
 	minSlabKiB, defaultSlabKiB, maxSlabKiB = 128 << 10, 2 << 20, 32 << 20
 	maxSlabs                               = 8192
-	maxLogicalKiB                          = 4 << 40
+	// maxDiscardBlocks is in units of 4 KiB. The thin pool passes no discards down unless that covers one of its
+	// chunks, which it does up to maxLogicalKiB.
+	maxDiscardBlocks = 1024
+	maxLogicalKiB    = 512 << 30
 	// vdoOverheadKiB covers the deduplication index of the default size, and the journals.
 	vdoOverheadKiB = 3 << 20
 )
@@ -92,7 +95,7 @@ func requestedVDO(want provider.DevicePool) (v vdo, err error) {
 		err = invalidArgumentsError("vdo_enable", "it cannot be combined with raid_level or lv_create_arguments",
 			"Omit them. For redundancy, create the pool on an MD RAID device.")
 	case v.logicalKiB < 0 || v.logicalKiB > maxLogicalKiB || (v.logicalKiB > 0 && v.logicalKiB < minSlabKiB):
-		err = invalidArgumentsError("vdo_logical_size_kib", "it must be between 128 MiB and 4 PiB",
+		err = invalidArgumentsError("vdo_logical_size_kib", "it must be between 128 MiB and 512 TiB",
 			"Use the amount of data that you expect to fit, such as three times the size of the devices.")
 	case v.slabKiB < minSlabKiB || v.slabKiB > maxSlabKiB || bits.OnesCount64(uint64(v.slabKiB)) != 1:
 		err = invalidArgumentsError("vdo_slab_size_kib", "it must be a power of two from 128 MiB to 32 GiB", "Omit it.")
@@ -130,7 +133,7 @@ func createThinPoolOnVDO(want provider.DevicePool, have provider.DevicePoolState
 	}
 	if have.Notes[noteUnassembledData] == "" {
 		args := []string{"--type", "vdo", "--size", formatKiB(v.physicalKiB),
-			"--vdosettings", fmt.Sprintf("slab_size_mb=%d", v.slabKiB>>10)}
+			"--vdosettings", fmt.Sprintf("slab_size_mb=%d max_discard=%d", v.slabKiB>>10, maxDiscardBlocks)}
 		if v.logicalKiB > 0 {
 			args = append(args, "--virtualsize", formatKiB(v.logicalKiB))
 		}

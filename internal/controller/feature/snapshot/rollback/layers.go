@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -24,7 +24,11 @@ func checkLayers(w *model.World, d *model.Definition, s *model.SnapshotDefinitio
 		}
 	}
 	r, ok := w.Resources.Get(d.Name, n.Node)
-	if err := checkCaches(w, d, model.Resource{Definition: d.Name, Node: n.Node, Stack: stack}, r); err != nil {
+	recreated := model.Resource{Definition: d.Name, Node: n.Node, Stack: stack}
+	if ok {
+		recreated.Props = r.Props
+	}
+	if err := replica.CheckCaches(w, d, &recreated); err != nil {
 		return err
 	}
 	isEncrypted := ok && r.Diskless == model.Diskful && model.HasLayer(r.Stack, v1.LayerTypeLuks)
@@ -35,19 +39,6 @@ func checkLayers(w *model.World, d *model.Definition, s *model.SnapshotDefinitio
 		"the disk on node '"+n.Node+"' is encrypted, but the snapshot on that node is not",
 		"If another node has the snapshot, run 'snapshot delete -n "+n.Node+" "+d.Name+" "+s.Name+
 			"', so that the disk is synchronized from there. Otherwise, restore the snapshot into a new resource.")
-}
-
-// checkCaches rejects a new replica whose caches could not be created once the old replica, if any, is gone.
-func checkCaches(w *model.World, d *model.Definition, r model.Resource, old *model.Resource) error {
-	if old != nil {
-		r.Props = old.Props
-	}
-	for _, vd := range d.Volumes {
-		if err := layersetup.CheckCachePools(w, d, vd, &r); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // checkConnections rejects a rollback whose new replicas could not connect.

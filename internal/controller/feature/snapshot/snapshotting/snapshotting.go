@@ -14,7 +14,6 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -39,7 +38,7 @@ func UnsupportedReason(w *model.World, r *model.Resource, temporary bool) string
 			return fmt.Sprintf("the layer %s may keep data outside the backing storage", l)
 		}
 	}
-	if reason := layersetup.CacheObstacle(w, r); reason != "" {
+	if reason := replica.CacheObstacle(w, r); reason != "" {
 		return reason
 	}
 	if len(r.Volumes) == 0 {
@@ -47,7 +46,7 @@ func UnsupportedReason(w *model.World, r *model.Resource, temporary bool) string
 	}
 	for _, v := range r.Volumes {
 		pools := []string{v.Pool}
-		for _, p := range layersetup.SnapshotParts(v) {
+		for _, p := range replica.SnapshotParts(v) {
 			pools = append(pools, p.Pool)
 		}
 		for _, p := range pools {
@@ -122,7 +121,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 		}
 	}
 	for _, r := range replicas {
-		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: layersetup.WithoutCaches(r.Stack),
+		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: replica.WithoutCaches(r.Stack),
 			Suspicion: tx.Suspicion(d, r.Node)}
 		if len(n.Stack) < len(r.Stack) {
 			n.CachedStack = r.Stack
@@ -143,7 +142,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 					Pool:      v.Pool,
 					UsableKiB: usableKiB,
 					HeaderKiB: headerKiB,
-					Parts:     layersetup.SnapshotParts(v),
+					Parts:     replica.SnapshotParts(v),
 					Key:       v.Key,
 					FormerKey: v.FormerKey,
 				})
