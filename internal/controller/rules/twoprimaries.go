@@ -91,8 +91,8 @@ func arbitrateAgainst(w *model.World, st *model.ResourceStatus, peer *model.Reso
 	return yieldIf(!st.DRBD.Separation.IsFirst && replica.ReportsQuorum(other) && hasData)
 }
 
-// mayContinueUnseen reports whether a peer that does not report may have quorum. It then continues by itself if it was
-// the first Primary.
+// mayContinueUnseen reports whether a peer that does not report may have quorum. It then continues automatically if it
+// was the first Primary.
 func mayContinueUnseen(w *model.World, st *model.ResourceStatus, peer *model.Resource) bool {
 	d, _ := w.Definitions.Get(peer.Definition)
 	if w.Online(peer.Node) || replica.IsNodeUndecided(w, peer.Node) {

@@ -106,7 +106,7 @@ type Transfer struct {
 	// Problem is why the transfer failed; empty if it did not. Aborted is set if a user canceled it.
 	Problem string `json:",omitempty"`
 	Aborted bool   `json:",omitempty"`
-	// IsGone is set while the bucket's latest listing lacks the backup that the transfer has created.
+	// IsGone is set while the bucket's latest listing does not have the backup that the transfer has created.
 	IsGone bool `json:",omitempty"`
 	// FoundDamage is set if Problem is also recorded in the remote's Damage list.
 	FoundDamage bool `json:",omitempty"`

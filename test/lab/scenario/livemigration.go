@@ -100,9 +100,9 @@ func migrationLosesLink(setUp func(context.Context, *testing.T, *vm.Lab) cluster
 		m := c.startMigration(ctx, t, c.newRegions(ctx, t, l.Node(2)), l.Node(2), l.Node(3))
 		m.write(ctx, t, m.source, 1)
 		noError(t, l.Partition(ctx, 2, 3))
-		const patienceSeconds = 60
-		isAcknowledged := m.tryWrite(ctx, t, m.source, 1, patienceSeconds)
-		got := m.read(ctx, t, m.target, 1, patienceSeconds/4)
+		const timeoutSeconds = 60
+		isAcknowledged := m.tryWrite(ctx, t, m.source, 1, timeoutSeconds)
+		got := m.read(ctx, t, m.target, 1, timeoutSeconds/4)
 		for _, n := range l.Nodes() {
 			t.Log(mustShell(ctx, t, n, "drbdsetup status vol --verbose"))
 		}

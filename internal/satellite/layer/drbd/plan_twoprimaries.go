@@ -4,7 +4,7 @@ package drbd
 // and write its own. So their connection gets the fencing policy resource-and-stonith without a handler, which
 // suspends I/O on both at the moment of the loss. DRBD resumes it if the connection returns. Otherwise, the controller
 // chooses the node that continues. Without a controller, that is the node that was Primary first, which in a live
-// migration is the one that runs the virtual machine. The other node never resumes by itself.
+// migration is the one that runs the virtual machine. The other node needs the controller.
 
 import (
 	"slices"

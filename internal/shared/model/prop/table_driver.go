@@ -85,7 +85,7 @@ func driverTable() []Property {
 			NoEffect: "It has no effect: the satellite decides when to scan its pools."},
 		{Key: "StorDriver/DMStats", Constraint: trueFalse(), in: ctrl,
 			Help: "Whether dmstats regions are created for new LVM volumes",
-			NoEffect: "It has no effect: the satellite collects I/O statistics of every volume by itself; see " +
+			NoEffect: "It has no effect: the satellite collects I/O statistics of every volume automatically; see " +
 				"'holdfast top'."},
 		{
 			Key:        "StorDriver/WaitTimeoutAfterCreate",
