@@ -16,19 +16,25 @@ import (
 // unlock enters the master passphrase from the configuration. A failure is not fatal: everything except encrypted
 // volumes works. For the same reason, the API does not wait for a key server.
 func (c *Controller) unlock(ctx context.Context, g *errgroup.Group) {
-	fetch := c.cfg.FetchPassphrase
+	isFixed := c.cfg.MasterPassphrase != ""
+	if isFixed {
+		c.recordUnlock(ctx, c.trySource(ctx))
+	}
+	if isFixed || c.cfg.FetchPassphrase != nil {
+		g.Go(func() error { c.watchSource(ctx); return nil })
+	}
+}
+
+func (c *Controller) readSource(ctx context.Context) (string, error) {
 	if c.cfg.MasterPassphrase != "" {
-		fetch = func(context.Context) (string, error) { return c.cfg.MasterPassphrase, nil }
-		c.recordUnlock(ctx, c.trySource(ctx, fetch))
+		return c.cfg.MasterPassphrase, nil
 	}
-	if fetch != nil {
-		g.Go(func() error { c.watchSource(ctx, fetch); return nil })
-	}
+	return c.cfg.FetchPassphrase(ctx)
 }
 
 // watchSource tries the source until it works, since a key server may start later than the controller. It tries
 // again whenever the passphrase changes, so that an outdated source is reported before the next restart needs it.
-func (c *Controller) watchSource(ctx context.Context, fetch func(context.Context) (string, error)) {
+func (c *Controller) watchSource(ctx context.Context) {
 	isFixed := c.cfg.MasterPassphrase != ""
 	tried, failures := wrappedKey(c.eng.World()), 0
 	hasChanged := func(w *model.World) bool { return wrappedKey(w) != tried }
@@ -37,7 +43,7 @@ func (c *Controller) watchSource(ctx context.Context, fetch func(context.Context
 	}
 	for ctx.Err() == nil {
 		tried = wrappedKey(c.eng.World())
-		err := c.trySource(ctx, fetch)
+		err := c.trySource(ctx)
 		c.recordUnlock(ctx, err)
 		if err == nil || isFixed {
 			failures = 0
@@ -59,8 +65,8 @@ func wrappedKey(w *model.World) masterkey.Record {
 }
 
 // trySource enters the source's passphrase, or only checks it if the master key is unlocked.
-func (c *Controller) trySource(ctx context.Context, fetch func(context.Context) (string, error)) error {
-	passphrase, err := fetch(ctx)
+func (c *Controller) trySource(ctx context.Context) error {
+	passphrase, err := c.readSource(ctx)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ type VDO struct{ LogicalSizeKiB, SlabSizeKiB int64 }
 
 // VDOCreator is implemented by a PoolCreator that supports DevicePool.VDO.
 type VDOCreator interface {
-	// CheckVDO returns an error that says what VDO is missing on the node. It changes nothing.
+	// CheckVDO returns an error that says what is missing for VDO on the node. It changes nothing.
 	CheckVDO(ctx context.Context, h hostio.Host) error
 }
 

@@ -27,7 +27,7 @@ func expectSnapshots(t *testing.T, c *clustertest.Cluster, node string, want ...
 	}
 }
 
-func TestSnapshotsAreCopiedToANewDisk(t *testing.T) {
+func TestSnapshotsAreCopiedToNewDisks(t *testing.T) {
 	for name, test := range map[string]struct {
 		property string
 		request  v1.ResourceMakeAvailable
