@@ -124,7 +124,7 @@ func (a *Agent) applyPools(set link.Set) bool {
 		old, existed := a.pools[p.Name]
 		a.pools[p.Name] = p
 		if existed && !reflect.DeepEqual(old.Trash, p.Trash) {
-			a.assignTrash(p, set.Resources)
+			a.assignTrash(p, old.Trash)
 		}
 		old.Trash = p.Trash
 		changed = changed || !reflect.DeepEqual(old, p)
@@ -140,19 +140,26 @@ func (a *Agent) applyTimeout(set link.Set) {
 }
 
 // assignTrash passes the trash of a pool to its scanner. Unlike other changes of a pool, it concerns no resource.
-func (a *Agent) assignTrash(p link.Pool, instructions []link.Resource) {
+func (a *Agent) assignTrash(p link.Pool, old []link.TrashDisk) {
 	s, ok := a.scannerByKind[p.Kind]
 	if !ok {
 		return
 	}
 	s.setPools(slices.DeleteFunc(a.poolList(), func(o provider.Pool) bool { return a.scannerByKind[o.Kind] != s }))
-	// A deletion scans the pool itself, and cannot use a scan that has started before its pass.
-	if !slices.ContainsFunc(instructions, func(r link.Resource) bool {
-		isNew := r.Delete && !a.hasInstruction(r)
-		return isNew && slices.ContainsFunc(r.Volumes, func(v link.Volume) bool { return v.Pool == p.Name })
-	}) {
+	if !reflect.DeepEqual(withoutPending(old), withoutPending(p.Trash)) {
 		a.refresh(s)
 	}
+}
+
+// withoutPending omits the disks that are only on their way into the trash. A change in those needs no scan, because
+// their deletion scans the pool itself, and cannot use a scan that has started before its pass.
+func withoutPending(trash []link.TrashDisk) (rest []link.TrashDisk) {
+	for _, d := range trash {
+		if !d.Pending || d.Purge {
+			rest = append(rest, d)
+		}
+	}
+	return rest
 }
 
 // assignPools assigns the pools to their scanners and scans them.

@@ -66,26 +66,21 @@ func TestProgramsOfACreation(t *testing.T) {
 	})
 }
 
-// The order of goroutines can add a scan, but never removes one, so the test takes the best of several deletions.
+// A node that has stopped the volume may get an update of the trash before its peer has, depending on the order of
+// goroutines. That must not cost a scan in either order, so the test is repeated.
 func TestScansOfADeletion(t *testing.T) {
 	// One for the destruction gate, and one each before DRBD goes down and before the rename.
-	const want, attempts = 3, 60 // about every second attempt has the additional scan
-	var got string
-	for range attempts {
+	const want, repetitions = 3, 10
+	for range repetitions {
 		synctest.Test(t, func(t *testing.T) {
 			c := withThinPair(t)
 			defer c.Close()
-			got = programsOf(c, func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) })
+			got := programsOf(c, func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) })
+			if before, _, isRenamed := strings.Cut(got, "lvrename"); !isRenamed || strings.Count(before, "lvs") != want {
+				t.Errorf("want %d scans of the pool before the rename, got: %s", want, got)
+			}
 		})
-		before, _, isRenamed := strings.Cut(got, "lvrename")
-		switch n := strings.Count(before, "lvs"); {
-		case n < want || !isRenamed:
-			t.Fatalf("a scan or the rename is missing: %s", got)
-		case n == want:
-			return
-		}
 	}
-	t.Errorf("more than %d scans of the pool before the rename: %s", want, got)
 }
 
 // Each DRBD event starts a pass, and a new replica waits in several short states.
