@@ -124,6 +124,7 @@ func (n *Network) settle() {
 		}
 		if !changed {
 			n.recordViews()
+			n.logPrimaries()
 			n.saveAndEmit()
 			return
 		}
@@ -175,7 +176,7 @@ func (l *drbdLink) dropIfUnreachable() bool {
 // drop closes a connection, leaves it in the given state and stops its replication.
 func (l *drbdLink) drop(state string) {
 	if l.state == linkConnected && l.opts["fencing"] == "resource-and-stonith" && l.res.role() == rolePrimary {
-		l.awaitsFencing = true
+		l.res.suspendForFencing(l)
 	}
 	l.state, l.established, l.unaware = state, -1, nil
 	for _, p := range l.vols {

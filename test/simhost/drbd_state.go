@@ -78,6 +78,8 @@ type drbdRes struct {
 	failIO        bool // demoted by force: I/O fails until the last opener closes its device
 	vols          map[int]*drbdVol
 	links         map[int]*drbdLink
+	// loggedView is the partition that the kernel log has shown last during a suspension for fencing.
+	loggedView *partitionView
 }
 
 // drbdVol is a volume in the kernel.

@@ -11,15 +11,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// logf adds a line about one volume of a peer to the kernel log.
-func (l *drbdLink) logf(nr int, format string, args ...any) {
-	d := l.res.d
-	prefix := fmt.Sprintf("[%d.000000] drbd %s/%d drbd%d %s: ",
-		d.logLineCount, l.res.name, nr, l.res.vols[nr].minor, l.name)
-	d.log = append(d.log, prefix+fmt.Sprintf(format, args...)+"\n"...)
-	d.logLineCount++
-}
-
 // verifyCommand models verify and invalidate-remote.
 func (l *drbdLink) verifyCommand(c hostio.Cmd, o options) hostio.Result {
 	nr, err := strconv.Atoi(o.args[len(o.args)-1])

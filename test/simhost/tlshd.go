@@ -84,9 +84,7 @@ func (l *drbdLink) failHandshake(errno int) {
 }
 
 func (l *drbdLink) logConnection(text string) {
-	d := l.res.d
-	d.log = fmt.Appendf(d.log, "[%d.000000] drbd %s %s: %s\n", d.logLineCount, l.res.name, l.name, text)
-	d.logLineCount++
+	l.res.d.printk("%s %s: %s", l.res.name, l.name, text)
 }
 
 // trusts reports whether the trust store lists the peer's certificate, and whether that has the expected name.

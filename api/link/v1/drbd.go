@@ -80,6 +80,11 @@ type Separation struct {
 	IsFirst bool `json:"is_first,omitempty"`
 	// CanContinue reports that the node has quorum and UpToDate data without the peer.
 	CanContinue bool `json:"can_continue,omitempty"`
+	// IsRecent reports that the suspension is too short for the peer to have continued without the controller.
+	IsRecent bool `json:"is_recent,omitempty"`
+	// OutlastingIDs lists the node IDs of the lost Primaries that have stayed connected to other nodes for long enough
+	// to continue without the controller. It is empty if the kernel log does not tell.
+	OutlastingIDs []int `json:"outlasting,omitempty"`
 }
 
 // DRBDNode is one member of a DRBD resource.

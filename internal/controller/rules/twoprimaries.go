@@ -74,8 +74,8 @@ func arbitrateAgainst(w *model.World, st *model.ResourceStatus, peer *model.Reso
 	switch {
 	case peer.DRBD.Arbitration != "":
 		return yieldIf(peer.DRBD.Arbitration == link.ArbitrationContinue)
-	case !isReporting && !st.DRBD.Separation.IsFirst && mayContinueUnseen(w, st, peer):
-		return ""
+	case !isReporting && !st.DRBD.Separation.IsFirst:
+		return arbitrateAgainstSilent(w, st, peer)
 	case !isReporting: // it is down, or it waits for a decision
 		return link.ArbitrationContinue
 	case other.DRBD.Separation != nil:
@@ -91,20 +91,42 @@ func arbitrateAgainst(w *model.World, st *model.ResourceStatus, peer *model.Reso
 	return yieldIf(!st.DRBD.Separation.IsFirst && replica.ReportsQuorum(other) && hasData)
 }
 
-// mayContinueUnseen reports whether a peer that does not report may have quorum. It then continues automatically if it
-// was the first Primary.
-func mayContinueUnseen(w *model.World, st *model.ResourceStatus, peer *model.Resource) bool {
+// arbitrateAgainstSilent returns the decision for a second Primary with regard to a peer that does not report. That
+// peer may have been the first, and have continued without the controller, even if it is down now.
+func arbitrateAgainstSilent(w *model.World, st *model.ResourceStatus, peer *model.Resource) link.Arbitration {
 	d, _ := w.Definitions.Get(peer.Definition)
-	if w.Online(peer.Node) || replica.IsNodeUndecided(w, peer.Node) {
-		return true
-	}
-	if !replica.UsesQuorum(w, d) {
+	separation := st.DRBD.Separation
+	isOutlasting := slices.Contains(separation.OutlastingIDs, peer.DRBD.NodeID)
+	switch {
+	case isOutlasting && hasDiskBeside(w, st):
+		return link.ArbitrationYield
+	case len(separation.OutlastingIDs) > 0: // the peer had no data to continue with, or was not Primary
+		return link.ArbitrationContinue
+	case w.Online(peer.Node) || replica.IsNodeUndecided(w, peer.Node):
+		return ""
+	case !replica.UsesQuorum(w, d) && st.DRBD.Role != drbd.RolePrimary:
 		// A node that has closed the device is as free to open it as any other without quorum.
-		return st.DRBD.Role == drbd.RolePrimary
+		return link.ArbitrationContinue
+	case replica.UsesQuorum(w, d) && separation.IsRecent && isMissedByAll(w, st, peer):
+		return link.ArbitrationContinue
 	}
-	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
-		isKnownToMissPeer := replica.IsUpWithoutPeer(w, st.Definition, l.Peer, peer.Node)
-		return l.State == drbd.Connected && !isKnownToMissPeer
+	return ""
+}
+
+// hasDiskBeside reports whether the resource of a replica has a disk on another node.
+func hasDiskBeside(w *model.World, st *model.ResourceStatus) bool {
+	for r := range w.Resources.Under(st.Definition) {
+		if model.Key(r.Node) != model.Key(st.Node) && !membership.IsDiskless(r) {
+			return true
+		}
+	}
+	return false
+}
+
+// isMissedByAll reports whether all nodes that a replica reaches are known to have lost a peer too.
+func isMissedByAll(w *model.World, st *model.ResourceStatus, peer *model.Resource) bool {
+	return !slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+		return l.State == drbd.Connected && !replica.IsUpWithoutPeer(w, st.Definition, l.Peer, peer.Node)
 	})
 }
 

@@ -160,7 +160,73 @@ func TestOnlyTheSourceContinuesWithoutAController(t *testing.T) {
 	})
 }
 
-func TestTargetWaitsForTheSatelliteOfASourceThatHasContinued(t *testing.T) {
+func TestPrimaryContinuesAfterTheOtherHasFailedWithTheController(t *testing.T) {
+	for lost, survivor := range map[string]string{source: target, target: source} {
+		t.Run(lost, func(t *testing.T) {
+			runMigrations(t, func(m migration) {
+				m.StopController()
+				m.PowerOff(lost)
+				time.Sleep(15 * time.Second)
+				m.expectWrite(survivor, nil)
+				m.StartController()
+				m.PowerOn(lost)
+				m.expectRecovery(survivor)
+			})
+		})
+	}
+}
+
+func TestTargetContinuesAfterTheSourceHasFailedIfItsKernelLogIsOverwritten(t *testing.T) {
+	runMigrations(t, func(m migration) {
+		m.PowerOff(source)
+		m.Node(target).DRBD.ClearLog()
+		time.Sleep(35 * time.Second)
+		m.expectWrite(target, nil)
+	})
+}
+
+func TestTargetDoesNotContinueFromOlderDataAfterTheSourceHasFailed(t *testing.T) {
+	for _, hasLog := range []bool{true, false} {
+		t.Run(fmt.Sprint("kernel log ", hasLog), func(t *testing.T) {
+			runMigrations(t, func(m migration) {
+				m.StopController()
+				m.Network.Cut(source, target)
+				if !hasLog {
+					m.Node(target).DRBD.ClearLog()
+				}
+				time.Sleep(35 * time.Second)
+				m.expectWrite(source, nil)
+				m.PowerOff(source)
+				m.StartController()
+				time.Sleep(10 * time.Minute)
+				if !hasLog {
+					m.expectWrite(target, simhost.ErrSuspended)
+					return
+				}
+				m.expectDemotion(target)
+				m.release(target)
+				m.Network.HealAll()
+				m.PowerOn(source)
+				time.Sleep(2 * time.Minute)
+				m.ExpectReads("by "+source, source, target, third)
+			})
+		})
+	}
+}
+
+// The target would take a failure of the source at this time as a reason to continue.
+func TestSourceDoesNotContinueEarlyBesideASilentTarget(t *testing.T) {
+	runMigrations(t, func(m migration) {
+		m.Node(target).Stop()
+		m.Network.Cut(source, target)
+		time.Sleep(25 * time.Second)
+		m.expectWrite(source, simhost.ErrSuspended)
+		time.Sleep(10 * time.Second)
+		m.expectWrite(source, nil)
+	})
+}
+
+func TestTargetYieldsToASilentSourceThatHasContinued(t *testing.T) {
 	for _, silent := range [][]string{{source}, {source, third}} {
 		t.Run(fmt.Sprint(silent), func(t *testing.T) {
 			runMigrations(t, func(m migration) {
@@ -174,7 +240,7 @@ func TestTargetWaitsForTheSatelliteOfASourceThatHasContinued(t *testing.T) {
 				}
 				m.StartController()
 				time.Sleep(10 * time.Minute)
-				m.expectWrite(target, simhost.ErrSuspended)
+				m.expectDemotion(target)
 			})
 		})
 	}

@@ -91,6 +91,39 @@ func migrationLosesNode(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
+// migrationLosesController stops the controller, and then cuts the power of the source during two migrations. In the
+// first, the target must continue. In the second, the link has failed before and the source has written alone, so
+// the target must not.
+func migrationLosesController(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := twoReplicasAndClient(ctx, t, l)
+	r := c.newRegions(ctx, t, l.Node(2))
+	restartController := func() { noError(t, l.StartController(ctx)) }
+	m := c.startMigration(ctx, t, r, l.Node(2), l.Node(3))
+	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+	c.powerCut(ctx, t, m.source, func() {
+		m.write(ctx, t, m.target, 1)
+		m.check(ctx, t, m.target)
+		restartController()
+	})
+	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
+	c.runCLI(ctx, t, "resource", "unmake-available", m.source.Name(), "vol")
+	m.close(ctx, t, c, m.target)
+
+	m = c.startMigration(ctx, t, r, l.Node(2), l.Node(3))
+	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+	noError(t, l.Partition(ctx, 2, 3))
+	m.write(ctx, t, m.source, 1)
+	c.powerCut(ctx, t, m.source, func() {
+		restartController()
+		c.awaitScript(ctx, t, m.target, "the demotion", "drbdsetup status vol | grep '^ *disk:Outdated'")
+		t.Log(mustShell(ctx, t, m.target, "dmesg | grep -E 'susp-io|state change|primary_nodes' | tail -40"))
+		m.close(ctx, t, c, m.target)
+		noError(t, l.Heal(ctx))
+	})
+	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
+	r.check(ctx, t, l.Nodes()...)
+}
+
 // migrationLosesLink cuts only the link between the two Primaries, so that both still reach the third node. The
 // source keeps writing, and the virtual machine may continue on the target at any time. The target must therefore
 // never read data that is older than a write that the source has acknowledged.

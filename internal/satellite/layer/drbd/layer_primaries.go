@@ -2,10 +2,13 @@ package drbd
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 // PrimaryHistory is what the scans have shown about the Primaries of a resource. It is lost when the satellite
@@ -15,6 +18,9 @@ type PrimaryHistory struct {
 	IsFirst bool
 	// SuspendedFor is how long I/O has been suspended for fencing.
 	SuspendedFor time.Duration
+	// IsStartKnown reports that the suspension has not begun before the first scan.
+	IsStartKnown bool
+	Rival        Rival
 }
 
 // primaryRecord is the state from which a PrimaryHistory is derived.
@@ -23,6 +29,9 @@ type primaryRecord struct {
 	// peers lists the node IDs of the peers that were Primary when they were last connected.
 	peers          []int
 	suspendedSince time.Time
+	// hasSeenNoSuspension is set after a scan that has found I/O running.
+	hasSeenNoSuspension bool
+	rival               Rival
 }
 
 // next returns the record after a scan.
@@ -34,6 +43,7 @@ func (old primaryRecord) next(s State, now time.Time) (r primaryRecord) {
 	}
 	isAlone := len(r.peers) == 0 && !s.Suspended.Fencing
 	r.isFirst = s.Role == drbd.RolePrimary && (old.isFirst || isAlone)
+	r.hasSeenNoSuspension = old.hasSeenNoSuspension || !s.Suspended.Fencing
 	if s.Suspended.Fencing {
 		r.suspendedSince = cmp.Or(old.suspendedSince, now)
 	}
@@ -41,23 +51,49 @@ func (old primaryRecord) next(s State, now time.Time) (r primaryRecord) {
 }
 
 // recordPrimaries records the roles that a scan found.
-func (l *Layer) recordPrimaries(states map[string]State) {
+func (l *Layer) recordPrimaries(ctx context.Context, h hostio.Host, states map[string]State) {
+	rivals := findRivals(ctx, h, states)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next, now := map[string]primaryRecord{}, time.Now()
 	for name, s := range states {
 		if s.hasPrimary() || s.Suspended.Fencing {
-			next[name] = l.primaries[name].next(s, now)
+			r := l.primaries[name].next(s, now)
+			r.rival = rivals[name]
+			next[name] = r
 		}
 	}
 	l.primaries = next
+}
+
+// findRivals reads the kernel log if a resource is suspended for fencing. The result is keyed by resource name.
+func findRivals(ctx context.Context, h hostio.Host, states map[string]State) map[string]Rival {
+	readLog := sync.OnceValues(func() (string, error) { return kernelLog(ctx, h) })
+	rivals := map[string]Rival{}
+	for name, s := range states {
+		if !s.Suspended.Fencing {
+			continue
+		}
+		log, err := readLog()
+		if err != nil {
+			return nil // an unknown rival leaves the decision to the controller
+		}
+		var unreachable uint64
+		for id, l := range s.Connections {
+			if l.Connection != drbd.Connected {
+				unreachable |= 1 << id
+			}
+		}
+		rivals[name] = findRival(log, name, unreachable)
+	}
+	return rivals
 }
 
 func (l *Layer) primaryHistory(resource string) PrimaryHistory {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.primaries[resource]
-	h := PrimaryHistory{IsFirst: r.isFirst}
+	h := PrimaryHistory{IsFirst: r.isFirst, IsStartKnown: r.hasSeenNoSuspension, Rival: r.rival}
 	if !r.suspendedSince.IsZero() {
 		h.SuspendedFor = time.Since(r.suspendedSince)
 	}

@@ -52,7 +52,7 @@ func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 		}
 	}
 	l.recordStalls(tree.Resources)
-	l.recordPrimaries(tree.Resources)
+	l.recordPrimaries(ctx, h, tree.Resources)
 	l.findLostMarks(tree.Resources)
 	l.findUnreplicatedResyncs(ctx, h, tree.Resources)
 	return &scanResult{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,

@@ -2,11 +2,16 @@ package drbd
 
 // Two Primaries that lose their connection both keep quorum if they reach a third node. Each would then read old data
 // and write its own. So their connection gets the fencing policy resource-and-stonith without a handler, which
-// suspends I/O on both at the moment of the loss. DRBD resumes it if the connection returns. Otherwise, the controller
-// chooses the node that continues. Without a controller, that is the node that was Primary first, which in a live
-// migration is the one that runs the virtual machine. The other node needs the controller.
+// suspends I/O on both at the moment of the loss. DRBD resumes it if the connection returns. Otherwise:
+//
+//   - A node with quorum continues if its rival has lost the other nodes too, before the rival could have written.
+//   - While the rival is still connected to the other nodes, the controller chooses. The chosen node waits until its
+//     rival has yielded, because the rival would take its failure as a reason to continue.
+//   - If the controller or the rival's satellite does not respond, the node that was Primary first continues, which in
+//     a live migration is the one that runs the virtual machine.
 
 import (
+	"math/bits"
 	"slices"
 	"strconv"
 	"time"
@@ -19,8 +24,13 @@ import (
 const (
 	// minSeparationDelay lets a short outage pass.
 	minSeparationDelay = 10 * time.Second
-	// arbitrationTimeout is how long the first Primary waits for the controller.
-	arbitrationTimeout = 20 * time.Second
+	// arbitrationDelays is the number of separation delays after which a node continues beside its rival.
+	arbitrationDelays = 3
+	// safeDelays is the number of separation delays for which a node can be sure that its rival has not continued.
+	// The rival may have noticed the loss one delay earlier.
+	safeDelays = arbitrationDelays - 1
+	// rivalPollInterval is how often a suspended node reads the kernel log. No event announces a change of its rival.
+	rivalPollInterval = time.Second
 )
 
 // isFencedByUser reports whether the user has configured fencing, whose suspensions are not for Holdfast to end.
@@ -69,27 +79,61 @@ func numberOr(text string, fallback int) int {
 
 // endSeparation reports a suspension after the loss of another Primary, and ends it as decided.
 func (p *planner) endSeparation() error {
-	s, r := p.o.State, &p.w.Resource
+	s, r, history := p.o.State, &p.w.Resource, p.o.Primaries
 	if s == nil || !s.Suspended.Fencing || r.isFencedByUser() {
 		return nil
 	}
-	overdue := p.o.Primaries.SuspendedFor - r.separationDelay()
-	if overdue < 0 {
-		p.out.rescanWithin(-overdue)
+	delay := r.separationDelay()
+	if history.SuspendedFor < delay {
+		p.out.rescanWithin(delay - history.SuspendedFor)
 		return nil
 	}
-	report := link.Separation{IsFirst: p.o.Primaries.IsFirst, CanContinue: s.hasQuorum() && p.hasDataWithout(localDisk)}
-	p.out.Separation = &report
-	isUnanswered := report.IsFirst && overdue >= arbitrationTimeout
+	p.out.Separation = &link.Separation{
+		IsFirst:       history.IsFirst,
+		CanContinue:   s.hasQuorum() && p.hasDataWithout(localDisk),
+		IsRecent:      history.IsStartKnown && history.SuspendedFor < safeDelays*delay,
+		OutlastingIDs: history.outlastingIDs(safeDelays * delay),
+	}
 	switch {
 	case p.w.Arbitration == link.ArbitrationYield:
 		p.yield()
-	case report.CanContinue && (p.w.Arbitration == link.ArbitrationContinue || isUnanswered):
+	case p.out.Separation.CanContinue && p.mayContinue(delay):
 		p.resumeIO("continue without the other Primary")
-	case report.IsFirst:
-		p.out.rescanWithin(max(0, arbitrationTimeout-overdue))
+	case history.SuspendedFor < arbitrationDelays*delay:
+		p.out.rescanWithin(rivalPollInterval)
 	}
 	return nil
+}
+
+// mayContinue decides whether a suspended node that has quorum and data resumes its I/O.
+func (p *planner) mayContinue(delay time.Duration) bool {
+	history, isChosen := p.o.Primaries, p.w.Arbitration == link.ArbitrationContinue
+	switch {
+	case history.SuspendedFor >= arbitrationDelays*delay && (history.IsFirst || isChosen):
+		return true
+	case !p.w.Resource.hasExclusiveQuorum():
+		return isChosen
+	}
+	return history.Rival.IsGone && (isChosen || history.Rival.GoneAfter < safeDelays*delay)
+}
+
+// outlastingIDs returns the node IDs of the lost Primaries that have stayed with the other nodes for at least limit.
+func (h PrimaryHistory) outlastingIDs(limit time.Duration) (ids []int) {
+	stay := h.SuspendedFor
+	if h.Rival.IsGone {
+		stay = h.Rival.GoneAfter
+	}
+	for mask := h.Rival.NodeIDs; mask != 0 && stay >= limit; mask &= mask - 1 {
+		ids = append(ids, bits.TrailingZeros64(mask))
+	}
+	return ids
+}
+
+// hasExclusiveQuorum reports whether at most one partition can have quorum.
+func (r *Resource) hasExclusiveQuorum() bool {
+	return slices.ContainsFunc(r.Options, func(o Option) bool {
+		return o.Name == "quorum" && (o.Value == drbd.QuorumMajority || o.Value == "all")
+	})
 }
 
 // yield fails the I/O of this node, and outdates its disks, which will miss the writes of the other Primary. The

@@ -192,7 +192,8 @@ func (d *doctor) explainSuspension(reason string) string {
 	case "no-data":
 		return "no UpToDate replica is reachable. I/O resumes once one is back"
 	case "fencing":
-		return "a lost peer may be Primary too (fencing). I/O resumes once it is back or has been fenced"
+		return "a lost peer may be Primary too (fencing). I/O resumes once it is back or has been fenced. " +
+			"If you are sure that it is down and has not written since, run drbdadm resume-io on this node"
 	case "user":
 		return "an administrator suspended it (run drbdadm resume-io to resume)"
 	}
