@@ -29,6 +29,8 @@ type Remote struct {
 	// Listen lists the keys of the objects that a node of a LINSTOR cluster sends. The satellite waits for
 	// one connection per object. The other fields are then empty.
 	Listen []string `json:"listen,omitempty"`
+	// Senders lists the networks, in CIDR notation, from which connections for Listen are accepted.
+	Senders []string `json:"senders,omitempty"`
 	// Ports lists the ports on which the satellite may listen, for Listen and for ShipOffer jobs.
 	Ports []PortRange `json:"ports,omitempty"`
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -29,12 +31,20 @@ const (
 // listenerSet has one listener for each expected object.
 type listenerSet struct {
 	shipping.ReadOnly
-	byKey map[string]*net.TCPListener
+	byKey   map[string]*net.TCPListener
+	senders []netip.Prefix
 }
 
-// Listen opens a port for each object that a LINSTOR node will send.
-func Listen(keys []string, ports []link.PortRange) (shipping.Listener, error) {
+// Listen opens a port for each object that a LINSTOR node will send from one of the networks in senders.
+func Listen(keys []string, ports []link.PortRange, senders []string) (shipping.Listener, error) {
 	out := &listenerSet{byKey: map[string]*net.TCPListener{}}
+	for _, text := range senders {
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("invalid network of senders: %w", err)
+		}
+		out.senders = append(out.senders, network)
+	}
 	for _, k := range keys {
 		l, err := listen(ports)
 		if err != nil {
@@ -65,7 +75,7 @@ func (s *listenerSet) Close() error {
 	return errs
 }
 
-// Open returns the stream of the first node that connects for an object. The transfer cannot be retried.
+// Open returns the stream of the first allowed node that connects for an object. The transfer cannot be retried.
 func (s *listenerSet) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
 	l, ok := s.byKey[key]
 	if !ok {
@@ -78,16 +88,34 @@ func (s *listenerSet) Open(ctx context.Context, key string, from int64) (io.Read
 	if err := l.SetDeadline(time.Now().Add(acceptTimeout)); err != nil {
 		return nil, fmt.Errorf("failed while waiting for the sending node: %w: %w", err, shipping.ErrPermanent)
 	}
-	c, err := l.Accept()
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("no connection within %s", acceptTimeout)
-	}
+	c, err := s.accept(l)
 	if err != nil {
 		return nil, fmt.Errorf("failed while waiting for the sending node: %w: %w", err, shipping.ErrPermanent)
 	}
 	// Canceling the context must also interrupt a read from a stalled sender.
 	context.AfterFunc(ctx, func() { _ = c.Close() })
 	return c, l.Close()
+}
+
+// accept returns the first connection from an allowed network. Other hosts must not be able to end the transfer.
+func (s *listenerSet) accept(l *net.TCPListener) (net.Conn, error) {
+	rejected := ""
+	for {
+		c, err := l.AcceptTCP()
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return nil, fmt.Errorf("no connection from %v within %s%s", s.senders, acceptTimeout, rejected)
+		}
+		if err != nil {
+			return nil, err
+		}
+		from := c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
+		if slices.ContainsFunc(s.senders, func(p netip.Prefix) bool { return p.Contains(from) }) {
+			return c, nil
+		}
+		rejected = fmt.Sprintf("; one from %s was rejected", from)
+		// A reset fails the sender, which would take a normal close for the end of a successful transfer.
+		_ = errors.Join(c.SetLinger(0), c.Close())
+	}
 }
 
 // Deliver sends an object to a LINSTOR node that is waiting for it.

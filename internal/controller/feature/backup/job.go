@@ -77,7 +77,7 @@ func describeJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (
 		setBaseDevices(w, t, job.Volumes)
 		setOriginals(w, t, job.Volumes)
 		if t.From != nil && t.From.Linstor != nil {
-			job.Remote.Listen = objectKeys(job.Volumes)
+			job.Remote.Listen, job.Remote.Senders = objectKeys(job.Volumes), linstorSenders(w)
 		}
 		return job, err
 	}

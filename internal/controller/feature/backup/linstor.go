@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -17,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // linstorRoutes returns the endpoints that LINSTOR controllers use. LINSTOR sends no credentials, so a
@@ -96,8 +98,20 @@ func handleLinstorBase(*model.World, *route.Request, *v1.LinstorBaseRequest) (v1
 	return v1.LinstorBase{CanReceive: true, ResetData: true, Responses: []v1.LinstorMessage{}}, nil
 }
 
+// linstorSenders returns the networks from which nodes accept the data of a transfer. The request does not say which
+// node will send it.
+func linstorSenders(w *model.World) []string {
+	return strings.FieldsFunc(w.Props()[prop.KeyLinstorSenders], func(r rune) bool { return r == ',' })
+}
+
 // handleLinstorShip makes a node listen for a snapshot that a LINSTOR cluster sends.
 func handleLinstorShip(tx *model.Tx, _ *route.Request, in *v1.LinstorShipRequest) ([]v1.ApiCallRc, error) {
+	if len(linstorSenders(tx.World)) == 0 {
+		return nil, apierror.New(v1.FailAccessDeniedCommand, "Cannot receive the snapshot.").
+			Because("LINSTOR's nodes do not authenticate, and no network is allowed to send").
+			Fix("On the receiving cluster, run 'controller set-property %s NETWORK', with the network of the "+
+				"sending nodes, such as 10.0.0.0/24.", prop.KeyLinstorSenders)
+	}
 	if !in.UseZstd {
 		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").
 			Because("the sending node does not compress it").

@@ -144,3 +144,28 @@ func TestHoldfastRemoteRequiresCredentials(t *testing.T) {
 		}
 	})
 }
+
+func TestLinstorCannotShipUnlessItsNetworkIsAllowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key, id = "Holdfast/Backup/LinstorSenders", "5a0c9b1e-0000-4000-8000-000000000001"
+		c := clustertest.New(t)
+		defer c.Close()
+		c.StartWithDRBD(2)
+		// The address is the one from which package httptest sends requests.
+		c.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{RemoteName: "old", URL: "192.0.2.1", ClusterID: id})
+		expectRefusal := func(want string) {
+			t.Helper()
+			_, resp := c.Call("POST", "/v1/internal/backups/requestShip", v1.LinstorShipRequest{SrcClusterID: id})
+			if !strings.Contains(string(resp), want) {
+				t.Errorf("the response does not mention %s: %s", want, resp)
+			}
+		}
+		expectRefusal(key)
+		allow := func(networks string) v1.ControllerPropsModify {
+			return v1.ControllerPropsModify{OverrideProps: map[string]string{key: networks}}
+		}
+		c.ExpectRejected("POST", "/v1/controller/properties", allow("10.0.0.1"))
+		c.Must("POST", "/v1/controller/properties", allow("10.0.0.0/24,fd00::/64"))
+		expectRefusal("zstd") // the next check
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,6 +75,19 @@ func (c Constraint) oneWord() Constraint {
 func optionsOf(tool *toolopt.Grammar) Constraint {
 	c := pattern(".*", "options of "+tool.Tool+": "+tool.AllowedOptions())
 	c.validate = func(line string) error { _, err := tool.Parse(line); return err }
+	return c
+}
+
+func networks() Constraint {
+	c := pattern(".+", "networks separated by commas, such as 10.0.0.0/24,10.0.1.5/32")
+	c.validate = func(line string) error {
+		for network := range strings.SplitSeq(line, ",") {
+			if _, err := netip.ParsePrefix(network); err != nil {
+				return fmt.Errorf("'%s' is not a network such as 10.0.0.0/24", network)
+			}
+		}
+		return nil
+	}
 	return c
 }
 

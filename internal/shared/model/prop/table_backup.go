@@ -3,12 +3,16 @@ package prop
 // Keys of the settings that prove and monitor backups.
 const (
 	KeyBackupDigest = "Holdfast/Backup/ContentDigest"
-	KeyBackupRPO    = "Holdfast/Backup/RPOMinutes"
-	KeyHookTimeout  = "Holdfast/Snapshot/HookTimeout"
+	// KeyLinstorSenders is a list of networks in CIDR notation, separated by commas.
+	KeyLinstorSenders = "Holdfast/Backup/LinstorSenders"
+	KeyBackupRPO      = "Holdfast/Backup/RPOMinutes"
+	KeyHookTimeout    = "Holdfast/Snapshot/HookTimeout"
 )
 
 func backupAssuranceTable() []Property {
 	return []Property{
+		{Key: KeyLinstorSenders, Constraint: networks(), in: ctrl,
+			Help: "Networks of the LINSTOR nodes that may ship snapshots to this cluster; without it, none may"},
 		{Key: KeyBackupDigest, Constraint: trueFalse(), Default: "true", in: ctrl | rscDefOrGroup,
 			Help: "Whether a backup records a digest, for which a full one reads its entire snapshot, and a restore " +
 				"compares it"},
