@@ -84,6 +84,7 @@ func assemble(cfg Config, db store.Store, open func(engine.Config) (*engine.Engi
 // addAPI creates the REST API and the web UI, which serves as the handler for both.
 func (c *Controller) addAPI(routes []route.Route, reports *errorreport.Store, collector *metrics.Collector) error {
 	cfg := c.cfg
+	cfg.Access.Log = cfg.Log
 	auth, err := authn.New(cfg.Access, c.eng.World, time.Now)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ package authn
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -35,6 +36,8 @@ type Config struct {
 	Grants []authz.Grant
 	// Directory is nil if password authentication is disabled.
 	Directory Directory
+	// Log, unless it is nil, gets the failed logins with a password.
+	Log *slog.Logger
 }
 
 // Authenticator identifies the callers of HTTP requests.
@@ -228,6 +231,9 @@ func (a *Authenticator) verifyPassword(r *http.Request) (authz.Principal, error)
 	}
 	groups, err := a.cfg.Directory.Authenticate(r.Context(), user, password)
 	if err != nil {
+		if a.cfg.Log != nil { // the name is omitted, because users type their password into that field by mistake
+			a.cfg.Log.Warn("a login with a password failed", "from", r.RemoteAddr, "err", err)
+		}
 		return authz.Principal{}, directoryError(err)
 	}
 	return authz.Resolve(a.cfg.Grants, user, groups), nil
