@@ -50,8 +50,8 @@ func checkLayersAboveNVMe(r *model.Resource) error {
 				"or use WRITECACHE or CACHE above NVME.")
 	case model.HasLayer(r.Stack, v1.LayerTypeDrbd) && model.HasLayer(r.Stack, v1.LayerTypeNvme):
 		return reject(v1.LayerTypeDrbd).
-			Because("there is only one NVMe target, so there is nothing to replicate, " +
-				"and DRBD on an initiator would be diskless").
+			Because("each replica would depend on two nodes, " +
+				"so Holdfast could not tell which failures the resource survives").
 			Fix("Omit NVME for replicas that are accessed through DRBD ('resource create --drbd-diskless'), " +
 				"or omit DRBD.")
 	}
