@@ -18,8 +18,9 @@ type GatewayTarget struct {
 	ServiceIP  string   `json:"service_ip,omitempty"`
 	// AllowedInitiators lists iSCSI initiator names or NVMe host NQNs. If it is empty, every host is admitted.
 	AllowedInitiators []string `json:"allowed_initiators,omitzero"`
-	AllowedIPs        []string `json:"allowed_ips,omitzero"`
-	Username          string   `json:"username,omitempty"`
+	// AllowedIPs lists the networks of NFS or NVMe/TCP clients in CIDR notation. If it is empty, all are admitted.
+	AllowedIPs []string `json:"allowed_ips,omitzero"`
+	Username   string   `json:"username,omitempty"`
 	// Password is used only in requests.
 	Password       string          `json:"password,omitempty"`
 	Implementation string          `json:"implementation,omitempty"`
@@ -34,14 +35,19 @@ type GatewayTarget struct {
 
 // IsOpen reports whether the target admits every host of an IP version without credentials.
 func (t GatewayTarget) IsOpen() bool {
-	isUnlisted := len(t.AllowedInitiators)+len(t.AllowedIPs) == 0
+	return len(t.AllowedInitiators) == 0 && t.TrustsNames()
+}
+
+// TrustsNames reports whether a client needs neither credentials nor a certain address. Any host can claim an
+// initiator's name.
+func (t GatewayTarget) TrustsNames() bool {
 	var networks []netip.Prefix
 	for _, text := range t.AllowedIPs {
 		if p, err := netip.ParsePrefix(text); err == nil {
 			networks = append(networks, p.Masked())
 		}
 	}
-	return t.Username == "" && (isUnlisted || coverAnIPVersion(networks))
+	return t.Username == "" && (len(t.AllowedIPs) == 0 || coverAnIPVersion(networks))
 }
 
 // coverAnIPVersion reports whether the networks together contain all IPv4 or all IPv6 addresses. It replaces the two

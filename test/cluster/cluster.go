@@ -31,6 +31,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
 	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
 	"github.com/holdfast-storage/holdfast/internal/satellite/tlshd"
@@ -97,6 +98,9 @@ type Cluster struct {
 
 // Node is a simulated host with its satellite.
 type Node struct {
+	// Targets is for the promoter of the running satellite.
+	Targets *promoter.Confirmation
+
 	Name    string
 	Machine *simhost.Machine
 	// DRBD and LUKS simulate the kernel side of replication and encryption. They are nil if the cluster has
@@ -259,7 +263,9 @@ func (n *Node) Start(log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })
+	n.Targets = new(promoter.Confirmation)
 	cfg := satserver.Config{
+		Targets:     n.Targets,
 		Log:         log,
 		Level:       new(slog.LevelVar),
 		Version:     "test",

@@ -116,6 +116,7 @@ func startPromoters(c *cluster.Cluster, hosts []string) (end func()) {
 		wg.Go(func() {
 			promoter.Run(ctx, promoter.Config{
 				Host:      m.Process(),
+				Targets:   c.Node(name).Targets,
 				Log:       slog.New(slog.DiscardHandler),
 				Node:      func(context.Context) string { return name },
 				IsManaged: func(string) bool { return true },

@@ -33,7 +33,7 @@ func (s *simulation) startPromoter(m *machine) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stopPromoter = cancel
-	go promoter.Run(ctx, promoter.Config{Host: m.Machine.Process(), Log: s.log,
+	go promoter.Run(ctx, promoter.Config{Host: m.Machine.Process(), Log: s.log, Targets: m.Targets,
 		Node: func(context.Context) string { return m.Name }, IsManaged: func(string) bool { return true }})
 }
 

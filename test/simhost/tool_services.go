@@ -47,6 +47,8 @@ func NewServices(m *Machine, tracker *ServiceTracker) *Services {
 		enabled: map[string]bool{},
 	}
 	m.Register("systemctl", s.systemctl)
+	rules := &firewall{}
+	m.Register("iptables", rules.run)
 	for _, tool := range []string{"resize2fs", "xfs_growfs"} {
 		m.Register(tool, func(_ *Machine, c hostio.Cmd) hostio.Result {
 			s.grown = append(s.grown, c.Argv[len(c.Argv)-1])
@@ -75,6 +77,7 @@ func NewServices(m *Machine, tracker *ServiceTracker) *Services {
 		}
 	})
 	m.OnPowerLoss(func() {
+		rules.lines = nil
 		for name := range s.running {
 			s.stop(name)
 		}

@@ -27,6 +27,7 @@ func (p protocol) accessOptions(s *args.Spec) {
 			Choose("kernel", "ganesha")
 	case client.GatewayNVMe:
 		s.Opt("--allowed-initiators", "comma-separated host NQNs that may connect; empty allows all")
+		s.Opt("--allowed-ips", "comma-separated networks that may connect; empty allows all")
 	}
 }
 
@@ -50,7 +51,8 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 		t.Name, t.AllowedIPs = id, list("allowed-ips")
 		warnIfWidened(c, t)
 	case client.GatewayNVMe:
-		t.NQN, t.AllowedInitiators = id, list("allowed-initiators")
+		t.NQN, t.AllowedInitiators, t.AllowedIPs = id, list("allowed-initiators"), list("allowed-ips")
+		warnIfWidened(c, t)
 	}
 	return t, err
 }
@@ -66,19 +68,21 @@ func warnIfWidened(c *cli.Call, t v1.GatewayTarget) {
 
 // warnIfOpen warns about a target without access control, which is the default of linstor-gateway.
 func (p protocol) warnIfOpen(c *cli.Call, t v1.GatewayTarget) {
-	if !t.IsOpen() {
+	if !t.TrustsNames() {
 		return
 	}
 	var fix string
 	switch modify := "Restrict it with 'holdfast gateway " + p.name + " modify " + idOf(t); p.kind {
 	case client.GatewayISCSI:
 		fix = modify + " --allowed-initiators IQN --username USER --password'."
-	case client.GatewayNFS:
+	case client.GatewayNFS, client.GatewayNVMe:
 		fix = modify + " --allowed-ips NETWORK'."
-	case client.GatewayNVMe:
-		fix = modify + " --allowed-initiators HOST_NQN'."
 	}
-	c.Warnf("Every host that can reach target '%s' can read and overwrite its data.\n%s", idOf(t), fix)
+	condition := ""
+	if !t.IsOpen() {
+		condition = " if it claims an allowed name"
+	}
+	c.Warnf("Every host that can reach target '%s' can read and overwrite its data%s.\n%s", idOf(t), condition, fix)
 }
 
 func (p protocol) modify() *cli.Command {

@@ -128,7 +128,8 @@ func (p protocol) show(c *cli.Call, list []v1.GatewayTarget) error {
 				table.Text(p.volumeCell(g, v)), statusCell(stateOf(g.Status, v.Number), "OK"),
 				table.Text(g.Status.Primary)}
 			if showClients {
-				cells = append(cells, table.Text(cmp.Or(strings.Join(g.AllowedInitiators, ", "), "every host")))
+				clients := strings.Join(slices.Concat(g.AllowedInitiators, g.AllowedIPs), ", ")
+				cells = append(cells, table.Text(cmp.Or(clients, "every host")))
 			}
 			t.Row(cells...)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/allowlist"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/fsmount"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/ganesha"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/ipaddr"
@@ -80,6 +81,7 @@ func builtinAgents() []builtinAgent {
 		{lio.Handles, lio.Start, lio.Stop, lio.IsRunning, false},
 		{nvmet.Handles, nvmet.Start, nvmet.Stop, nvmet.IsRunning, false},
 		{portblock.Handles, portblock.Start, portblock.Stop, portblock.IsRunning, false},
+		{allowlist.Handles, allowlist.Start, allowlist.Stop, allowlist.IsRunning, false},
 		{fsmount.Handles, fsmount.Start, fsmount.Stop, fsmount.IsRunning, true},
 		{ganesha.Handles, ganesha.Start, ganesha.Stop, ganesha.IsRunning, false},
 		{ipaddr.Handles, ipaddr.Start, ipaddr.Stop, ipaddr.IsRunning, false},

@@ -36,6 +36,8 @@ type Config struct {
 	Node func(context.Context) string
 	// IsManaged reports whether the satellite itself brings a resource up.
 	IsManaged func(resource string) bool
+	// Targets keeps gateway targets from being started with outdated files.
+	Targets *Confirmation
 	// SetExporters, if not nil, is called after every poll with the metrics exporters that the files
 	// configure.
 	SetExporters func([]snippet.Exporter)
@@ -118,6 +120,7 @@ func (m *manager) reconcile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	isConfirmed := m.cfg.Targets.isGiven.Load() // it applies only to files that are read afterward
 	configured, err := m.loader.services(ctx)
 	if err != nil {
 		return err
@@ -145,6 +148,16 @@ func (m *manager) reconcile(ctx context.Context) error {
 	evictionsChanged := !slices.Equal(evicted, m.evicted)
 	m.evicted = evicted
 	m.mu.Unlock()
+	m.updateSupervisors(ctx, configured, evictionsChanged)
+	for _, sup := range m.supervisors {
+		if isConfirmed && !sup.isConfirmed.Swap(true) {
+			sup.notify()
+		}
+	}
+	return nil
+}
+
+func (m *manager) updateSupervisors(ctx context.Context, configured map[string]reactor.Service, evictionsChanged bool) {
 	for name, sup := range m.supervisors {
 		switch current, exists := configured[name]; {
 		case !exists && sup.task != taskCleanUp:
@@ -162,7 +175,6 @@ func (m *manager) reconcile(ctx context.Context) error {
 			m.startSupervisor(ctx, s, taskSupervise)
 		}
 	}
-	return nil
 }
 
 // startSupervisor starts a supervisor that replaces the resource's previous supervisor.

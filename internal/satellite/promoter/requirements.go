@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/ipaddr"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
 // requirements lists the dependencies of an agent: a binary with its package, and kernel modules.
@@ -19,7 +20,7 @@ type requirements struct {
 
 func requirementsOf(a *reactor.Agent) requirements {
 	switch a.Type {
-	case "portblock":
+	case "portblock", gatewayconf.AllowlistAgent:
 		return requirements{binary: "iptables", pkg: "iptables"}
 	case "nfsserver":
 		return requirements{"exportfs", "nfs-kernel-server", []string{"nfsd"}}
@@ -59,7 +60,8 @@ func checkAgent(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 		found, err := h.Glob(ctx, pattern)
 		return err == nil && len(found) > 0
 	}
-	if a.Type != ganesha.Agent && !exists(AgentPath(a)) {
+	isBuiltIn := a.Type == ganesha.Agent || a.Type == gatewayconf.AllowlistAgent
+	if !isBuiltIn && !exists(AgentPath(a)) {
 		return fmt.Errorf("%s is missing on the host; install the package resource-agents", AgentPath(a))
 	}
 	req := requirementsOf(a)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -42,6 +43,8 @@ type supervisor struct {
 	node        func(context.Context) string
 	// isManaged reports whether the satellite itself brings the resource up.
 	isManaged func(resource string) bool
+	// isConfirmed is set once the configuration is known to be current; see Confirmation.
+	isConfirmed atomic.Bool
 	// inherited is the configuration with which a previous supervisor or run of the satellite started
 	// services. It is nil once they are stopped or resumed.
 	inherited *reactor.Service
@@ -138,6 +141,9 @@ func (s *supervisor) observe(ctx context.Context) (reactor.Observation, error) {
 		seen, _, err = observeResource(ctx, s.host, s.cfg.Resource)
 	}
 	seen.Node, seen.BlockedReason = s.node(ctx), s.blockReason(s.cfg.Resource, s.startedConfig() != nil)
+	if !seen.Primary && s.cfg.IsGatewayTarget && !s.isConfirmed.Load() {
+		seen.BlockedReason = "the controller has not confirmed the target's settings since the satellite started"
+	}
 	if !seen.Primary {
 		// A file is removed on all nodes at once. The node that notices last must not take over the services.
 		if _, err := s.host.ReadFile(ctx, s.cfg.Path); errors.Is(err, fs.ErrNotExist) {

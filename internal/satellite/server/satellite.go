@@ -3,6 +3,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -97,6 +98,8 @@ type Config struct {
 	TokenFile string
 	// ProbeTLS inspects the host's TLS handshake daemons. It is nil if the node does not replicate.
 	ProbeTLS func() (tlshd.Daemons, error)
+	// Targets is shared with the node's promoter. Run sets it.
+	Targets *promoter.Confirmation
 	// isSpecialNode is true for the satellite of a special node, which manages only remote storage services.
 	isSpecialNode bool
 }
@@ -106,6 +109,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
 	}
+	cfg.Targets = new(promoter.Confirmation)
 	l, err := net.Listen("tcp", cfg.Listen)
 	if err != nil {
 		return fmt.Errorf("cannot listen on %s: %w", cfg.Listen, err)
@@ -141,6 +145,7 @@ func Run(ctx context.Context, cfg Config) error {
 		promoter.Run(gctx, promoter.Config{
 			Host:         cfg.Host,
 			Log:          cfg.Log,
+			Targets:      cfg.Targets,
 			SetExporters: exporters.Set,
 			IsManaged:    func(name string) bool { return managesResource(ag, name) },
 			Node:         func(ctx context.Context) string { return promoter.NodeName(ctx, cfg.Host) },
@@ -199,7 +204,7 @@ func startMounts(ctx context.Context, g *errgroup.Group, cfg Config, ag *agent.A
 // openRemote opens an S3 bucket, or the streams that a node of another cluster offers or sends.
 func openRemote(r wire.Remote) (shipping.Store, error) {
 	if len(r.Listen) > 0 {
-		return backupstream.Listen(r.Listen, r.Ports)
+		return backupstream.Listen(r.Listen, r.Ports, r.Senders)
 	}
 	if r.Offer != nil {
 		return backupstream.Open(*r.Offer)
@@ -247,6 +252,7 @@ func secureLink(
 
 // NewService returns the node's end of the link for an agent.
 func NewService(cfg Config, ag *agent.Agent, onApplied func(wire.Set)) *ctrllink.Service {
+	cfg.Targets = cmp.Or(cfg.Targets, new(promoter.Confirmation))
 	return newService(cfg, ag, onApplied, fenceFile{}, nil)
 }
 
@@ -275,7 +281,7 @@ func newService(
 		Agent:            ag,
 		Devices:          deviceHandler{cfg.Host},
 		Inspector:        inspector{cfg.Host, ag, diskstats.New(cfg.Host, counterReader(cfg.Host))},
-		ServiceInstaller: targetfile.New(cfg.Host),
+		ServiceInstaller: targetfile.New(cfg.Host, cfg.Targets),
 		Host:             newHostTools(cfg, capabilities, handshakes),
 		Log:              cfg.Log,
 		Level:            cfg.Level,

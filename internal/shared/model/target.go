@@ -31,7 +31,9 @@ type Target struct {
 	// Addresses lists the service IP addresses, in CIDR notation, which move with the target.
 	Addresses []string
 	// Allowed lists the initiators or networks that may connect. An empty list allows all.
-	Allowed  []string `json:",omitempty"`
+	Allowed []string `json:",omitempty"`
+	// Networks lists the networks from which the initiators of an NVMe target may connect. An empty list allows all.
+	Networks []string `json:",omitempty"`
 	Username string   `json:",omitempty"`
 	// Password is the password with which initiators authenticate. The API never exposes it. As soon as the
 	// master key is unlocked, a rule replaces it with EncryptedPassword; see World.DecryptTarget.
@@ -50,6 +52,8 @@ type Target struct {
 	Deleting *time.Time `json:",omitempty"`
 	// Generation counts the requests for the target, so that no request is satisfied by an earlier report.
 	Generation int `json:",omitempty"`
+	// ModifiedGeneration is the Generation of the last change to the addresses or the access rules.
+	ModifiedGeneration int `json:",omitempty"`
 }
 
 // TargetVolume describes how one volume is presented to clients. Volume 0 is private to the target and holds

@@ -38,9 +38,10 @@ func (c *PromoterCluster) StartPromoter(node string) {
 // StartPromoterOn is like StartPromoter, but the promoter accesses the node through host.
 func (c *PromoterCluster) StartPromoterOn(node string, host hostio.Host) {
 	ctx, cancel := context.WithCancel(context.Background())
+	targets := c.Node(node).Targets
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		promoter.Run(ctx, promoter.Config{Host: host, Log: slog.New(slog.DiscardHandler),
+		promoter.Run(ctx, promoter.Config{Host: host, Log: slog.New(slog.DiscardHandler), Targets: targets,
 			Node: func(context.Context) string { return node }, IsManaged: func(string) bool { return true }})
 	})
 	c.stops[node] = func() { cancel(); wg.Wait() }

@@ -49,9 +49,12 @@ func howToGuides(ctx context.Context, t *testing.T, l *vm.Lab) {
 		g := openGuide(t, "howto/gateway.md", "10.0.0.", "10.77.0.", " 100G", " 32M")
 		c.runCLI(ctx, t, "gateway", "iscsi", "create", "iqn.2026-01.com.example:disk1", serviceIP+"/24", "32M",
 			"--resource-group", "replicated")
+		c.runCLI(ctx, t, "gateway", "nvme", "create", "example:nvme:disk2", "10.77.0.98/24", "32M",
+			"--resource-group", "replicated", "--allowed-ips", "10.77.0.0/24")
 		mustShell(ctx, t, l.Node(3), startInitiator)
 		g.run(ctx, l.Node(3), "iscsiadm")
 		mustShell(ctx, t, l.Node(3), iscsiDisk+"mkfs.ext4 -q $dev; iscsiadm -m node --logout")
+		mustShell(ctx, t, l.Node(3), nvmeDisk+"mkfs.ext4 -q $dev; nvme disconnect -n example:nvme:disk2")
 		g.run(ctx, l.Node(1), "ganesha")
 		mustShell(ctx, t, l.Node(3),
 			"mount -t nfs4 10.77.0.96:/srv/gateway-exports/home /mnt; touch /mnt/a; umount /mnt")

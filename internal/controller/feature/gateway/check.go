@@ -168,7 +168,7 @@ func (p protocol) checkProtocolFields(in *v1.GatewayTarget) error {
 	}{
 		{"iqn", in.IQN != "", iscsi}, {"nqn", in.NQN != "", p.kind == model.TargetNVMe}, {"name", in.Name != "", nfs},
 		{"service_ip", in.ServiceIP != "", !iscsi},
-		{"allowed_initiators", len(in.AllowedInitiators) > 0, !nfs}, {"allowed_ips", len(in.AllowedIPs) > 0, nfs},
+		{"allowed_initiators", len(in.AllowedInitiators) > 0, !nfs}, {"allowed_ips", len(in.AllowedIPs) > 0, !iscsi},
 		{"username", in.Username != "", iscsi}, {"password", in.Password != "", iscsi},
 	} {
 		if f.given && !f.allowed {
@@ -227,7 +227,7 @@ func checkServiceAddress(w *model.World, t *model.Target, field, text string) (s
 }
 
 func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
-	t.Allowed = nil
+	t.Allowed, t.Networks = nil, nil
 	pattern, file := initiatorPattern, "/etc/iscsi/initiatorname.iscsi"
 	if p.kind == model.TargetNVMe {
 		pattern, file = hostNQNPattern, "/etc/nvme/hostnqn"
@@ -241,11 +241,14 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 	}
 	for _, n := range in.AllowedIPs {
 		net, err := netip.ParsePrefix(n)
-		if err != nil {
+		if err != nil || net.Addr().Is4In6() {
 			return invalidFieldError("allowed_ips", fmt.Sprintf("'%s' is not a valid network",
 				n), "Use the format 10.0.0.0/24.")
 		}
-		t.Allowed = append(t.Allowed, net.Masked().String())
+		t.Networks = append(t.Networks, net.Masked().String())
+	}
+	if p.kind == model.TargetNFS { // the server checks the networks itself
+		t.Allowed, t.Networks = t.Networks, nil
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 
@@ -101,7 +102,7 @@ func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.Gatewa
 	}
 	requested, current := &model.Target{Kind: t.Kind, ID: t.ID}, Render(w, t)
 	if p.applySettings(w, requested, in) != nil || !slices.Equal(requested.Addresses, t.Addresses) ||
-		!slices.Equal(requested.Allowed, t.Allowed) {
+		!slices.Equal(requested.Allowed, t.Allowed) || !slices.Equal(requested.Networks, t.Networks) {
 		return false
 	}
 	sameCredentials := requested.Username == t.Username && requested.Password == t.Password
@@ -192,11 +193,12 @@ func (p protocol) modify(tx *model.Tx, r *route.Request, body *v1.GatewayTarget)
 		if len(in.ServiceIPs) == 0 && in.ServiceIP == "" {
 			in.ServiceIPs = t.Addresses
 		}
-		if in.AllowedInitiators == nil && p.kind != model.TargetNFS {
-			in.AllowedInitiators = t.Allowed
+		current := Render(tx.World, t)
+		if in.AllowedInitiators == nil {
+			in.AllowedInitiators = current.AllowedInitiators
 		}
-		if in.AllowedIPs == nil && p.kind == model.TargetNFS {
-			in.AllowedIPs = t.Allowed
+		if in.AllowedIPs == nil {
+			in.AllowedIPs = current.AllowedIPs
 		}
 		if in.Username == "" && in.Password == "" {
 			in.Username, in.Password = t.Username, t.Password
@@ -204,8 +206,25 @@ func (p protocol) modify(tx *model.Tx, r *route.Request, body *v1.GatewayTarget)
 		if in.Implementation == "" {
 			in.Implementation = t.Implementation
 		}
-		return p.applySettings(tx.World, t, &in)
+		if err := p.applySettings(tx.World, t, &in); err != nil {
+			return err
+		}
+		t.ModifiedGeneration = t.Generation + 1 // see Start
+		return checkAllOnline(tx.World, t)
 	})
+}
+
+// checkAllOnline refuses a change that a node would miss. That node could take the target over with the old settings.
+func checkAllOnline(w *model.World, t *model.Target) error {
+	for _, node := range candidates(w, t) {
+		if !w.Online(node) {
+			return apierror.New(v1.FailNotConnected, "Cannot change the %s now.", DisplayName(t.Kind, t.ID)).
+				Because("node '%s' is offline, and could serve the target with its old settings", node).
+				Fix("Start its satellite. If the node is down for longer, run 'resource delete %s %s' first.",
+					node, t.Definition).WithStatus(http.StatusConflict)
+		}
+	}
+	return nil
 }
 
 func volumeNumber(r *route.Request) (int, error) {

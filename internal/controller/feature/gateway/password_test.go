@@ -59,6 +59,7 @@ func TestCHAPPasswordAtRest(t *testing.T) {
 		}
 
 		c.Must("PATCH", "/v1/encryption/passphrase", "master")
+		c.PowerOn(first) // a target cannot be changed while a node is offline
 		c.mustCallGateway("PUT", path, `{"service_ips":["10.0.0.98/24"]}`)
 		expect("first-secret")
 		c.mustCallGateway("PUT", path, `{"username":"u","password":"second-secret"}`)

@@ -21,7 +21,7 @@ func Render(w *model.World, t *model.Target) v1.GatewayTarget {
 	case model.TargetISCSI:
 		out.IQN, out.ServiceIPs, out.AllowedInitiators = t.ID, t.Addresses, t.Allowed
 	case model.TargetNVMe:
-		out.NQN, out.AllowedInitiators = t.ID, t.Allowed
+		out.NQN, out.AllowedInitiators, out.AllowedIPs = t.ID, t.Allowed, t.Networks
 	case model.TargetNFS:
 		out.Name, out.AllowedIPs = t.ID, t.Allowed
 	}

@@ -49,11 +49,10 @@ func fingerprint(t *model.Target, f link.ServiceFile, remove bool) string {
 
 // currentStatus returns the status of a node, or nil unless it has reported on the current file of a target.
 func currentStatus(w *model.World, t *model.Target, node string) *model.NodeStatus {
-	st, _ := w.NodeStatus.Get(node)
-	file, remove := fileOn(w, t, node)
-	if !w.Online(node) || st.TargetFingerprints[file.Path] != fingerprint(t, file, remove) {
+	if !w.Online(node) || !hasConfirmed(w, t, node) {
 		return nil
 	}
+	st, _ := w.NodeStatus.Get(node)
 	return st
 }
 
@@ -90,7 +89,7 @@ func IsStopped(w *model.World, t *model.Target) bool {
 // IsSettled reports whether a target is in its desired state.
 func IsSettled(w *model.World, t *model.Target) bool {
 	switch {
-	case t.Deleting != nil:
+	case t.Deleting != nil, isJustModified(t) && len(unconfirmedNodes(w, t)) > 0:
 		return false
 	case t.Stopped:
 		return IsStopped(w, t)
@@ -98,6 +97,36 @@ func IsSettled(w *model.World, t *model.Target) bool {
 	// The file systems of an NFS target grow only after its volumes.
 	isGrowing := t.Kind == model.TargetNFS && ExportedKiB(w, t) == 0
 	return IsReady(t) && !isGrowing && isServed(w, t)
+}
+
+// candidates returns the nodes that may serve a target.
+func candidates(w *model.World, t *model.Target) (nodes []string) {
+	for r := range w.Resources.Under(t.Definition) {
+		if r.Deleting == nil && !r.Inactive {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
+}
+
+// isJustModified reports whether the last request for a target has changed its addresses or access rules.
+func isJustModified(t *model.Target) bool {
+	return t.Generation > 0 && t.ModifiedGeneration == t.Generation
+}
+
+// unconfirmedNodes returns the nodes that may have missed a stop or a change of the access rules.
+func unconfirmedNodes(w *model.World, t *model.Target) []string {
+	if !t.Stopped && !isJustModified(t) {
+		return nil
+	}
+	return slices.DeleteFunc(candidates(w, t), func(node string) bool { return hasConfirmed(w, t, node) })
+}
+
+// hasConfirmed reports whether the last report of a node was about the current file of a target.
+func hasConfirmed(w *model.World, t *model.Target, node string) bool {
+	st, reported := w.NodeStatus.Get(node)
+	file, remove := fileOn(w, t, node)
+	return reported && st.TargetFingerprints[file.Path] == fingerprint(t, file, remove)
 }
 
 // IsReady reports whether all volumes of a target have become usable.
@@ -119,6 +148,11 @@ func isRejectedByAll(w *model.World, t *model.Target) (rejected bool) {
 // Problems returns, by node, the reason why the node does not serve a target.
 func Problems(w *model.World, t *model.Target) map[string]string {
 	out, path := unservedReasons(w, t), gatewayconf.Path(t)
+	for _, node := range unconfirmedNodes(w, t) {
+		if !w.Online(node) {
+			out[node] = "the satellite is offline; if it is still running, it may serve the target as before"
+		}
+	}
 	for r := range w.Resources.Under(t.Definition) {
 		st, reported := w.NodeStatus.Get(r.Node)
 		switch {

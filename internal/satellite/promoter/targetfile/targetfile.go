@@ -26,10 +26,13 @@ const inspectTimeout = 30 * time.Second
 var errForeign = errors.New("was not written by Holdfast")
 
 // Installer installs the files of gateway targets on one host.
-type Installer struct{ host hostio.Host }
+type Installer struct {
+	host         hostio.Host
+	confirmation *promoter.Confirmation
+}
 
 // New returns an Installer.
-func New(h hostio.Host) Installer { return Installer{h} }
+func New(h hostio.Host, c *promoter.Confirmation) Installer { return Installer{h, c} }
 
 // Install writes and removes files. A failure for one file does not affect the others.
 func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
@@ -52,6 +55,9 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 	}
 	for _, path := range req.Remove {
 		recordProblem(path, p.remove(ctx, path, req.ReplacedChecksums[path]))
+	}
+	if len(req.Checks) == 0 { // any other request covers all targets
+		p.confirmation.Give()
 	}
 	if len(req.Remove) > 0 {
 		started, err := promoter.StartedFiles(ctx, p.host)
@@ -135,6 +141,14 @@ func (p Installer) write(ctx context.Context, f link.ServiceFile, replaceableChe
 	if err != nil || (exists && text == f.Text) {
 		return err
 	}
+	if err = p.replace(ctx, f, exists); err != nil && exists && ctx.Err() == nil {
+		// With the old file, the node could take the target over and admit clients that are no longer allowed.
+		return errors.Join(err, p.remove(ctx, f.Path, replaceableChecksum))
+	}
+	return err
+}
+
+func (p Installer) replace(ctx context.Context, f link.ServiceFile, exists bool) error {
 	parsed, err := snippet.Parse(f.Path, []byte(f.Text))
 	if err != nil {
 		return err

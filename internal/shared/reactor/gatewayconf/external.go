@@ -5,6 +5,8 @@ import (
 	"maps"
 	"strings"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -47,6 +49,12 @@ func Adopt(tx *model.Tx, t *model.Target) {
 // Revert replaces a target with an external file, which returns the target to LINSTOR Gateway. The nodes
 // already have exactly this content, so nothing is restarted. The file has the password in clear text.
 func Revert(tx *model.Tx, t *model.Target) error {
+	if len(t.Networks) > 0 {
+		return apierror.New(v1.FailInvalidRequest, "Cannot return target '%s' to LINSTOR Gateway.", t.ID).
+			Because("LINSTOR Gateway cannot restrict the networks of NVMe clients").
+			Fix("Restrict port %d with a firewall, and run: holdfast gateway nvme modify %s --allowed-ips ''",
+				nvmePort, t.ID)
+	}
 	d, ok := tx.Definitions.Get(t.Definition)
 	t, err := tx.DecryptTarget(t)
 	if !ok || err != nil {

@@ -15,6 +15,9 @@ import (
 
 const nvmePort = 4420
 
+// AllowlistAgent admits only some networks to a port. Only the satellite's promoter has this agent.
+const AllowlistAgent = "holdfast-allowlist"
+
 // Namespace names from which the UUIDs of volumes are derived.
 const (
 	nvmeNamespace = "nvmeof.gateway.linstor.linbit.com"
@@ -75,7 +78,7 @@ func nvmeAgents(t *model.Target, dev devicePathFunc) []agent {
 	if len(t.Allowed) > 0 {
 		subsystem.params["allowed_initiators"] = strings.Join(t.Allowed, " ")
 	}
-	out := slices.Concat(blocks, []agent{stateVolumeMountAgent(t, dev)}, addresses, []agent{subsystem})
+	out := slices.Concat(blocks, allowlistAgents(t), []agent{stateVolumeMountAgent(t, dev)}, addresses, []agent{subsystem})
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue
@@ -106,4 +109,15 @@ func nvmeAgents(t *model.Target, dev devicePathFunc) []agent {
 		}}
 	})
 	return slices.Concat(out, ports, unblocks)
+}
+
+func allowlistAgents(t *model.Target) []agent {
+	if len(t.Networks) == 0 {
+		return nil
+	}
+	return perAddress(t, func(n, cidr string) agent {
+		ip, _ := splitCIDR(cidr)
+		return agent{AllowlistAgent, "allowlist" + n,
+			map[string]string{"ip": ip, "portno": strconv.Itoa(nvmePort), "networks": strings.Join(t.Networks, " ")}}
+	})
 }

@@ -69,7 +69,7 @@ func addExportAction(action string, kind model.TargetKind, nameHelp string) Acti
 		Title:    func(url.Values) string { return "New " + protocolName(kind) + " export" },
 		Text: "An export makes a new volume available to clients outside the cluster. " +
 			"It fails over to another node if the serving node fails.",
-		Warn: openExportWarning,
+		Warn: func(f Facts, v url.Values) string { return openExportWarning(f, kind, v) },
 		Fields: func(f Facts, _ url.Values) []Field {
 			out := append([]Field{{Name: "name", Label: "Name", Kind: "text", Help: nameHelp},
 				{Name: "address", Label: "Service address", Kind: "text",

@@ -2,6 +2,7 @@ package page
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -27,7 +28,8 @@ func accessFields(kind model.TargetKind) []Field {
 	case model.TargetISCSI:
 		clients.Help = "Initiator names, separated by commas; see /etc/iscsi/initiatorname.iscsi on each client"
 	case model.TargetNVMe:
-		clients.Help = "Host NQNs, separated by commas; see /etc/nvme/hostnqn on each client"
+		clients.Help = "Networks such as 10.0.0.5/32, and host NQNs from /etc/nvme/hostnqn, separated by commas. " +
+			"Any host can claim an NQN, so list a network."
 	}
 	return []Field{access, clients}
 }
@@ -41,14 +43,38 @@ func (o *options) setClients(kind model.TargetKind, t *v1.GatewayTarget) {
 		reject("clients", "The list has no effect if every host has access. Empty it, or change the access.")
 	case !isOpen && len(clients) == 0:
 		reject("clients", "No client is allowed. Enter at least one, or give every host access.")
-	case kind != model.TargetNFS:
-		t.AllowedInitiators, o.args = clients, append(o.args, "--allowed-initiators", strings.Join(clients, ","))
 	default:
-		t.AllowedIPs, o.args = clients, append(o.args, "--allowed-ips", strings.Join(clients, ","))
+		t.AllowedInitiators, t.AllowedIPs = sortClients(kind, clients)
+		if kind != model.TargetNFS {
+			o.args = append(o.args, "--allowed-initiators", strings.Join(t.AllowedInitiators, ","))
+		}
+		if kind != model.TargetISCSI {
+			o.args = append(o.args, "--allowed-ips", strings.Join(t.AllowedIPs, ","))
+		}
 		for _, text := range t.WidenedClients() {
 			reject("clients", text)
 		}
 	}
+}
+
+// sortClients separates the names of initiators from networks. A list is nil if the protocol has none.
+func sortClients(kind model.TargetKind, clients []string) (names, networks []string) {
+	switch kind {
+	case model.TargetISCSI:
+		return clients, nil
+	case model.TargetNFS:
+		return nil, clients
+	case model.TargetNVMe:
+		names, networks = []string{}, []string{}
+	}
+	for _, client := range clients {
+		if strings.HasPrefix(client, "nqn.") {
+			names = append(names, client)
+		} else {
+			networks = append(networks, client)
+		}
+	}
+	return names, networks
 }
 
 func chapFields(help string) []Field {
@@ -66,15 +92,19 @@ func (o *options) setCHAP(t *v1.GatewayTarget) {
 }
 
 // openExportWarning warns if a form leaves an export open to all hosts.
-func openExportWarning(f Facts, v url.Values) string {
-	t := v1.GatewayTarget{AllowedIPs: splitList(v.Get("clients"))}
-	if stored, ok := f.World.Targets.Get(v.Get("kind"), v.Get("export")); ok {
+func openExportWarning(f Facts, kind model.TargetKind, v url.Values) string {
+	var t v1.GatewayTarget
+	t.AllowedInitiators, t.AllowedIPs = sortClients(kind, splitList(v.Get("clients")))
+	if stored, ok := f.World.Targets.Get(string(kind), v.Get("export")); ok {
 		t.Username = stored.Username
 	}
-	if !t.IsOpen() {
-		return ""
+	switch {
+	case t.IsOpen():
+		return "Every host that can reach the address can read and overwrite the data."
+	case t.TrustsNames() && kind == model.TargetNVMe:
+		return "Every host that claims an allowed NQN can read and overwrite the data. Also list a network."
 	}
-	return "Every host that can reach the address can read and overwrite the data."
+	return ""
 }
 
 func editExportAction() Action {
@@ -84,7 +114,7 @@ func editExportAction() Action {
 		Back:   exportsLink,
 		Title:  func(v url.Values) string { return "Edit export " + v.Get("export") },
 		Text:   "The clients' I/O pauses briefly, as in a failover. Clients that are no longer allowed lose access.",
-		Warn:   openExportWarning,
+		Warn:   func(f Facts, v url.Values) string { return openExportWarning(f, model.TargetKind(v.Get("kind")), v) },
 		Fields: editExportFields,
 		Call: func(v url.Values) (Call, []FieldError) {
 			kind := model.TargetKind(v.Get("kind"))
@@ -115,8 +145,8 @@ func editExportFields(f Facts, v url.Values) []Field {
 	out = append(out, Field{Name: "service-ips", Label: "Service addresses", Kind: "text",
 		Value: strings.Join(t.Addresses, ", "), Help: "With prefix length, separated by commas"})
 	access := accessFields(t.Kind)
-	access[1].Value = strings.Join(t.Allowed, ", ")
-	if len(t.Allowed) == 0 {
+	access[1].Value = strings.Join(slices.Concat(t.Allowed, t.Networks), ", ")
+	if access[1].Value == "" {
 		access[0].Value = accessEveryone
 	}
 	return editFields(append(out, access...)...)

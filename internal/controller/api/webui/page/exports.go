@@ -48,6 +48,9 @@ func BuildExports(f Facts) Exports {
 
 func describeAccess(t *model.Target) string {
 	clients := cmp.Or(JoinWithAnd(t.Allowed), "every host")
+	if len(t.Networks) > 0 {
+		return clients + " in " + JoinWithAnd(t.Networks)
+	}
 	if t.Username != "" {
 		return clients + ", with CHAP"
 	}

@@ -1,0 +1,120 @@
+package gateway_test
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+const (
+	nvmePath = "nvme-of/example:nvme:disk"
+	nvmeBody = `{"nqn":"example:nvme:disk","service_ip":"10.0.0.98/24","resource_group":"three",` +
+		`"allowed_ips":["10.0.0.5/32","fd00::/64"],"volumes":[{"number":1,"size_kib":65536}]}`
+)
+
+// iptables runs iptables on a node, and returns its output.
+func (c *gatewayCluster) iptables(node string, args ...string) string {
+	c.t.Helper()
+	cmd := hostio.Command(append([]string{"iptables", "-w"}, args...)...)
+	r, err := hostio.RunChecked(c.t.Context(), c.Node(node).Machine.Process(), cmd)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return string(r.Stdout)
+}
+
+// expectAdmitted checks that the serving node admits only one network, and that no other node has a rule.
+func (c *gatewayCluster) expectAdmitted(network string) {
+	c.t.Helper()
+	primary := c.mustCallGateway("GET", nvmePath, "").Status.Primary
+	for node := range c.Services {
+		rules := c.iptables(node, "-S")
+		isFiltered := strings.Count(rules, "RETURN") == 1 && strings.Contains(rules, "-s "+network+" -j RETURN") &&
+			strings.Contains(rules, "-d 10.0.0.98 --dport 4420") && strings.HasSuffix(rules, "-j DROP\n")
+		if node == primary && !isFiltered || node != primary && strings.Contains(rules, "HOLDFAST") {
+			c.t.Errorf("%s serves the target for %s, and %s has these rules:\n%s", primary, network, node, rules)
+		}
+	}
+}
+
+func TestNVMeTargetAdmitsOnlyAllowedNetworks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		c.mustCallGateway("POST", "nvme-of", nvmeBody)
+		c.expectAdmitted("10.0.0.5/32")
+		c.mustCallGateway("PUT", nvmePath, `{"allowed_ips":["10.0.0.6/32"]}`)
+		target := c.mustCallGateway("PUT", nvmePath, `{"allowed_initiators":["nqn.2026-01.com.example:client"]}`)
+		c.expectAdmitted("10.0.0.6/32")
+		c.iptables(target.Status.Primary, "-F")
+		time.Sleep(time.Minute)
+		c.expectAdmitted("10.0.0.6/32")
+		c.expectTargetRejected("POST", nvmePath+"/revert", "", "--allowed-ips")
+		c.mustCallGateway("POST", nvmePath+"/stop", "")
+		c.expectAdmitted("none")
+	})
+}
+
+// idleNode returns a node that does not serve the target.
+func (c *gatewayCluster) idleNode(primary string) string {
+	if primary == "n1" {
+		return "n2"
+	}
+	return "n1"
+}
+
+func TestAccessCannotBeChangedWhileANodeWouldKeepTheOldRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		offline := c.idleNode(c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary)
+		c.Node(offline).Stop()
+		time.Sleep(time.Minute)
+		c.expectTargetRejected("PUT", nvmePath, `{"allowed_ips":["10.0.0.6/32"]}`, "resource delete "+offline+" disk")
+		c.expectAdmitted("10.0.0.5/32")
+		c.Call("DELETE", "/v1/resource-definitions/disk/resources/"+offline, nil)
+		c.mustCallGateway("PUT", nvmePath, `{"allowed_ips":["10.0.0.6/32"]}`)
+		c.expectAdmitted("10.0.0.6/32")
+	})
+}
+
+func TestRestartedSatelliteDoesNotServeAStoppedTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		offline := c.idleNode(c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary)
+		c.StopPromoter(offline)
+		c.Node(offline).Stop()
+		time.Sleep(time.Minute)
+		if problems := c.mustCallGateway("POST", nvmePath+"/stop", "").Status.Problems; problems[offline] == "" {
+			t.Errorf("the response does not mention %s: %v", offline, problems)
+		}
+		c.StopController()
+		c.Node(offline).Start(slog.New(slog.DiscardHandler))
+		c.StartPromoter(offline)
+		time.Sleep(10 * time.Minute)
+		if running := c.Services[offline].Running(); len(running) > 0 {
+			t.Errorf("%s runs %v", offline, running)
+		}
+	})
+}
+
+func TestNodeThatCannotApplyAChangeDoesNotKeepTheOldRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		unfit := c.idleNode(c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary)
+		host := c.Node(unfit).Machine.Process()
+		if err := host.Remove(t.Context(), "/usr/lib/ocf/resource.d/heartbeat/nvmet-port"); err != nil {
+			t.Fatal(err)
+		}
+		c.mustCallGateway("PUT", nvmePath, `{"allowed_ips":["10.0.0.6/32"]}`)
+		if files, err := host.Glob(t.Context(), "/etc/drbd-reactor.d/*.toml"); len(files) > 0 || err != nil {
+			t.Errorf("%s still has %v: %v", unfit, files, err)
+		}
+	})
+}
