@@ -3,7 +3,7 @@ package promoter
 import "sync/atomic"
 
 // Confirmation records that the controller has brought the files of the gateway targets up to date since the satellite
-// started. Until then, a file may belong to a target that has been stopped, or admit clients that are no longer allowed.
+// started. Until then, a file may belong to a stopped target, or admit clients that are no longer allowed.
 type Confirmation struct{ isGiven atomic.Bool }
 
 // Give is called after the files have been written.

@@ -76,7 +76,8 @@ func TestScansOfADeletion(t *testing.T) {
 			c := withThinPair(t)
 			defer c.Close()
 			got := programsOf(c, func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) })
-			if before, _, isRenamed := strings.Cut(got, "lvrename"); !isRenamed || strings.Count(before, "lvs") != want {
+			before, _, isRenamed := strings.Cut(got, "lvrename")
+			if !isRenamed || strings.Count(before, "lvs") != want {
 				t.Errorf("want %d scans of the pool before the rename, got: %s", want, got)
 			}
 		})

@@ -30,6 +30,8 @@ type targetAccess struct {
 	servers string
 	// attach connects the client and mounts the volume at /mnt; detach reverses that.
 	attach, detach string
+	// intrude fails if a client that the options exclude can connect.
+	intrude string
 	// identity prints the identifiers by which the client recognizes the volume.
 	identity string
 	// size rescans the volume on the client and prints its size in MiB.
@@ -117,7 +119,7 @@ func (c cluster) measureStall(
 func testFailover(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) {
 	c := startTarget(ctx, t, l, a)
 	client := l.Node(3)
-	mustShell(ctx, t, client, a.attach)
+	mustShell(ctx, t, client, a.intrude+a.attach)
 	before := mustShell(ctx, t, client, a.identity)
 	mustShell(ctx, t, client, loadScript)
 	c.awaitWrites(ctx, t, client)

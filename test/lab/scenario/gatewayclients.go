@@ -55,8 +55,6 @@ func gatewayNVMe(ctx context.Context, t *testing.T, l *vm.Lab) { testFailover(ct
 func nvmeAccess() targetAccess {
 	const nqn, host = "example:nvme:disk", "nqn.2026-01.com.example:client"
 	const connect = "nvme connect -t tcp -a " + serviceIP + " -s 4420 -n " + nqn + " --reconnect-delay=2 --hostnqn="
-	const impostor = "ip address add 10.77.0.77/32 dev eth0; ping -c 1 -I 10.77.0.77 " + serviceIP + "\n" +
-		"if timeout 10 " + connect + host + " --host-traddr=10.77.0.77; then exit 1; fi\n"
 	return targetAccess{
 		protocol: "nvme",
 		id:       nqn,
@@ -65,8 +63,10 @@ func nvmeAccess() targetAccess {
 		options:  []string{"--allowed-initiators", host, "--allowed-ips", "10.77.0.0/26,10.77.1.0/24"},
 		edit: []string{"--allowed-initiators", host + "," + host + "2",
 			"--service-ips", serviceIP + "/24,10.77.1.99/24"},
-		attach: "modprobe nvme-tcp; if " + connect + "nqn.2026-01.com.example:stranger; then exit 1; fi\n" + impostor +
-			connect + host + nvmeDisk + "mkfs.ext4 -q $dev && mount $dev /mnt",
+		intrude: "modprobe nvme-tcp; if " + connect + "nqn.2026-01.com.example:stranger; then exit 1; fi\n" +
+			"ip address add 10.77.0.77/32 dev eth0; ping -c 1 -I 10.77.0.77 " + serviceIP + "\n" +
+			"if timeout 10 " + connect + host + " --host-traddr=10.77.0.77; then exit 1; fi\n",
+		attach:   "modprobe nvme-tcp; " + connect + host + nvmeDisk + "mkfs.ext4 -q $dev && mount $dev /mnt",
 		identity: nvmeDisk + "cat /sys/class/block/$(basename $dev)/{wwid,uuid,nguid}",
 		size:     nvmeDisk + "nvme ns-rescan /dev/nvme0; echo $(($(blockdev --getsize64 $dev)>>20))",
 		detach:   "umount /mnt; nvme disconnect -n " + nqn,

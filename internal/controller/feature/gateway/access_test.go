@@ -35,7 +35,7 @@ func (c *gatewayCluster) expectAdmitted(network string) {
 		rules := c.iptables(node, "-S")
 		isFiltered := strings.Count(rules, "RETURN") == 1 && strings.Contains(rules, "-s "+network+" -j RETURN") &&
 			strings.Contains(rules, "-d 10.0.0.98 --dport 4420") && strings.HasSuffix(rules, "-j DROP\n")
-		if node == primary && !isFiltered || node != primary && strings.Contains(rules, "HOLDFAST") {
+		if (node == primary && !isFiltered) || (node != primary && strings.Contains(rules, "HOLDFAST")) {
 			c.t.Errorf("%s serves the target for %s, and %s has these rules:\n%s", primary, network, node, rules)
 		}
 	}

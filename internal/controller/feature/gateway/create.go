@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -218,10 +217,10 @@ func (p protocol) modify(tx *model.Tx, r *route.Request, body *v1.GatewayTarget)
 func checkAllOnline(w *model.World, t *model.Target) error {
 	for _, node := range candidates(w, t) {
 		if !w.Online(node) {
-			return apierror.New(v1.FailNotConnected, "Cannot change the %s now.", DisplayName(t.Kind, t.ID)).
+			return apierror.New(v1.FailInvalidRequest, "Cannot change the %s now.", DisplayName(t.Kind, t.ID)).
 				Because("node '%s' is offline, and could serve the target with its old settings", node).
 				Fix("Start its satellite. If the node is down for longer, run 'resource delete %s %s' first.",
-					node, t.Definition).WithStatus(http.StatusConflict)
+					node, t.Definition)
 		}
 	}
 	return nil

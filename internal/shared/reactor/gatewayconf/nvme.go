@@ -78,7 +78,8 @@ func nvmeAgents(t *model.Target, dev devicePathFunc) []agent {
 	if len(t.Allowed) > 0 {
 		subsystem.params["allowed_initiators"] = strings.Join(t.Allowed, " ")
 	}
-	out := slices.Concat(blocks, allowlistAgents(t), []agent{stateVolumeMountAgent(t, dev)}, addresses, []agent{subsystem})
+	out := slices.Concat(blocks, allowlistAgents(t), []agent{stateVolumeMountAgent(t, dev)}, addresses,
+		[]agent{subsystem})
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue
