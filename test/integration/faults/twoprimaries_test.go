@@ -176,6 +176,20 @@ func TestPrimaryContinuesAfterTheOtherHasFailedWithTheController(t *testing.T) {
 	}
 }
 
+func TestTargetContinuesWithANumericQuorumAndNoController(t *testing.T) {
+	runMigrations(t, func(m migration) {
+		if m.disks[target] != "UpToDate" || m.disks[third] != "UpToDate" {
+			return // two disks must remain
+		}
+		m.Must("PUT", dataPath, v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "2"}})
+		m.StopController()
+		m.PowerOff(source)
+		time.Sleep(15 * time.Second)
+		m.expectWrite(target, nil)
+	})
+}
+
 func TestTargetContinuesAfterTheSourceHasFailedIfItsKernelLogIsOverwritten(t *testing.T) {
 	runMigrations(t, func(m migration) {
 		m.PowerOff(source)

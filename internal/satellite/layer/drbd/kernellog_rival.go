@@ -13,7 +13,7 @@ import (
 type Rival struct {
 	// NodeIDs is a bit mask of the unreachable Primaries that were still connected to this node's peers.
 	NodeIDs uint64
-	// IsGone reports that no such Primary is left, and GoneAfter how long after the suspension the last one has left.
+	// IsGone reports that no such Primary is left, and GoneAfter how long after the suspension that became known.
 	IsGone    bool
 	GoneAfter time.Duration
 }
@@ -79,8 +79,6 @@ func (r *rivalReader) commit(at time.Duration, rivals uint64) {
 	switch {
 	case rivals != 0:
 		r.rival = Rival{NodeIDs: r.rival.NodeIDs | rivals}
-	case r.rival.NodeIDs == 0:
-		r.rival.IsGone = true
 	case !r.rival.IsGone:
 		r.rival.IsGone, r.rival.GoneAfter = true, at-r.suspendedAt
 	}

@@ -30,7 +30,7 @@ func TestFindRival(t *testing.T) {
 	}{
 		"the start is overwritten":     {gone, Rival{}},
 		"no agreement yet":             {suspension, Rival{}},
-		"gone at once":                 {suspension + gone, Rival{IsGone: true}},
+		"never seen":                   {suspension + gone, Rival{IsGone: true, GoneAfter: hasLeft.GoneAfter}},
 		"still connected":              {suspension + present, stays},
 		"gone later":                   {suspension + present + gone, hasLeft},
 		"back again":                   {suspension + gone + present, stays},

@@ -131,8 +131,10 @@ func (h PrimaryHistory) outlastingIDs(limit time.Duration) (ids []int) {
 
 // hasExclusiveQuorum reports whether at most one partition can have quorum.
 func (r *Resource) hasExclusiveQuorum() bool {
+	disks := len(slices.DeleteFunc(slices.Clone(r.Nodes), func(n Node) bool { return n.Diskless }))
 	return slices.ContainsFunc(r.Options, func(o Option) bool {
-		return o.Name == "quorum" && (o.Value == drbd.QuorumMajority || o.Value == "all")
+		isMajority := o.Value == drbd.QuorumMajority || o.Value == "all" || 2*numberOr(o.Value, 0) > disks
+		return o.Name == "quorum" && isMajority
 	})
 }
 
