@@ -11,10 +11,11 @@ import (
 type firewall struct{ lines []string }
 
 func (f *firewall) run(_ *Machine, c hostio.Cmd) hostio.Result {
-	if len(c.Argv) < 3 || c.Argv[1] != "-w" {
-		return notModeled(c, "iptables without -w")
+	args, isMangle := strings.CutPrefix(strings.Join(c.Argv[1:], " "), "-w -t mangle ")
+	if !isMangle {
+		return notModeled(c, "another table than mangle")
 	}
-	verb, rule := c.Argv[2], strings.Join(c.Argv[3:], " ")
+	verb, rule, _ := strings.Cut(args, " ")
 	switch verb {
 	case "-S":
 		return ok("-P INPUT ACCEPT\n%s\n", strings.Join(f.lines, "\n"))

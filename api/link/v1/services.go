@@ -59,6 +59,8 @@ type ServicesResponse struct {
 	// path. The value names a service that is not running, or is empty if all services are running.
 	LocalServices map[string]string          `json:"here,omitempty"`
 	Findings      map[string]ServiceFindings `json:"findings,omitempty"`
+	// Outdated lists the paths in Problems that still have a file, which may have other access rules.
+	Outdated []string `json:"outdated,omitempty"`
 	// Stopping lists the paths of the removed files whose services have not stopped yet.
 	Stopping []string `json:"stopping,omitempty"`
 	// Services is the sorted list of the resources for which the node has a promoter configuration.

@@ -60,10 +60,13 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 		tx.Unlock(*env.MasterKey, masterkey.Record{})
 	}
 	for t := range w.Targets.All {
-		if err := gatewayconf.Revert(tx, t); err != nil {
+		if _, err := tx.DecryptTarget(t); err != nil {
 			return nil, apierror.New(v1.FailNotFoundCryptKey, "Cannot export the CHAP password of target '%s'.", t.ID).
 				Because("it is encrypted, and cannot be decrypted without the master passphrase").
 				Fix("Set the master passphrase in MASTER_PASSPHRASE.").Wrap(err)
+		}
+		if err := gatewayconf.Revert(tx, t); err != nil {
+			return nil, err
 		}
 	}
 	e := &exporter{

@@ -72,7 +72,7 @@ func withFileReport(w *model.World, node string, rep wire.Report) *model.NodeSta
 	next := *old
 	if r := rep.Services; r != nil {
 		next.Services, next.LocalServices, next.Stopping = r.Services, r.LocalServices, r.Stopping
-		next.TargetProblems, next.TargetFingerprints = r.Problems, r.Fingerprints
+		next.TargetProblems, next.TargetFingerprints, next.Outdated = r.Problems, r.Fingerprints, r.Outdated
 	}
 	if r := rep.Files; r != nil {
 		next.FilesFingerprint, next.FileProblems = r.Fingerprint, map[string]string{}

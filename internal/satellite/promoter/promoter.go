@@ -120,7 +120,7 @@ func (m *manager) reconcile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isConfirmed := m.cfg.Targets.isGiven.Load() // it applies only to files that are read afterward
+	isConfirmed := m.cfg.Targets.current() // it applies only to files that are read afterward
 	configured, err := m.loader.services(ctx)
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (m *manager) reconcile(ctx context.Context) error {
 	m.mu.Unlock()
 	m.updateSupervisors(ctx, configured, evictionsChanged)
 	for _, sup := range m.supervisors {
-		if isConfirmed && !sup.isConfirmed.Swap(true) {
+		if next := isConfirmed(sup.cfg.Path); sup.isConfirmed.Swap(next) != next {
 			sup.notify()
 		}
 	}

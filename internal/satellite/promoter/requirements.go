@@ -1,7 +1,9 @@
 package promoter
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 
@@ -59,6 +61,12 @@ func checkAgent(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 	exists := func(pattern string) bool {
 		found, err := h.Glob(ctx, pattern)
 		return err == nil && len(found) > 0
+	}
+	if a.Type == gatewayconf.AllowlistAgent {
+		if isActive, err := IsReactorActive(ctx, h); isActive || err != nil {
+			return cmp.Or(err, errors.New("drbd-reactor cannot restrict the networks of NVMe clients; "+
+				"stop and disable it, so that the satellite serves the target"))
+		}
 	}
 	isBuiltIn := a.Type == ganesha.Agent || a.Type == gatewayconf.AllowlistAgent
 	if !isBuiltIn && !exists(AgentPath(a)) {

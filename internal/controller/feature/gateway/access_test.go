@@ -19,7 +19,7 @@ const (
 // iptables runs iptables on a node, and returns its output.
 func (c *gatewayCluster) iptables(node string, args ...string) string {
 	c.t.Helper()
-	cmd := hostio.Command(append([]string{"iptables", "-w"}, args...)...)
+	cmd := hostio.Command(append([]string{"iptables", "-w", "-t", "mangle"}, args...)...)
 	r, err := hostio.RunChecked(c.t.Context(), c.Node(node).Machine.Process(), cmd)
 	if err != nil {
 		c.t.Fatal(err)
@@ -116,5 +116,33 @@ func TestNodeThatCannotApplyAChangeDoesNotKeepTheOldRules(t *testing.T) {
 		if files, err := host.Glob(t.Context(), "/etc/drbd-reactor.d/*.toml"); len(files) > 0 || err != nil {
 			t.Errorf("%s still has %v: %v", unfit, files, err)
 		}
+	})
+}
+
+func TestChangeDoesNotSucceedWhileANodeHasAnEditedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		node := c.idleNode(c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary)
+		host, path := c.Node(node).Machine.Process(), "/etc/drbd-reactor.d/linstor-gateway-nvmeof-disk.toml"
+		text, err := host.ReadFile(t.Context(), path)
+		if err == nil {
+			err = host.WriteFile(t.Context(), hostio.File{Path: path, Data: append(text, "# edited\n"...)})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.expectTargetRejected("PUT", nvmePath, `{"allowed_ips":["10.0.0.6/32"]}`, "modified manually")
+	})
+}
+
+func TestNetworksAreRefusedUnderDRBDReactor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		for _, s := range c.Services {
+			s.Enable("drbd-reactor.service")
+		}
+		c.expectTargetRejected("POST", "nvme-of", nvmeBody, "drbd-reactor cannot restrict")
 	})
 }

@@ -113,6 +113,8 @@ func StateError(w *model.World, t *model.Target, cause string) *apierror.Error {
 	switch {
 	case t.Deleting != nil:
 		state = "has not been deleted yet"
+	case isJustModified(t) && len(unconfirmedNodes(w, t)) > 0:
+		state = "may still have its old settings on " + strings.Join(unconfirmedNodes(w, t), ", ")
 	case t.Stopped:
 		state = "has not stopped yet"
 	}

@@ -119,7 +119,10 @@ func unconfirmedNodes(w *model.World, t *model.Target) []string {
 	if !t.Stopped && !isJustModified(t) {
 		return nil
 	}
-	return slices.DeleteFunc(candidates(w, t), func(node string) bool { return hasConfirmed(w, t, node) })
+	return slices.DeleteFunc(candidates(w, t), func(node string) bool {
+		st, _ := w.NodeStatus.Get(node)
+		return hasConfirmed(w, t, node) && !slices.Contains(st.Outdated, gatewayconf.Path(t))
+	})
 }
 
 // hasConfirmed reports whether the last report of a node was about the current file of a target.

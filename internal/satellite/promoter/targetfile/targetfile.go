@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"time"
 
@@ -57,7 +58,7 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 		recordProblem(path, p.remove(ctx, path, req.ReplacedChecksums[path]))
 	}
 	if len(req.Checks) == 0 { // any other request covers all targets
-		p.confirmation.Give()
+		out.Outdated = p.confirm(ctx, slices.Sorted(maps.Keys(out.Problems)))
 	}
 	if len(req.Remove) > 0 {
 		started, err := promoter.StartedFiles(ctx, p.host)
@@ -80,6 +81,26 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 	out.Services, err = promoter.ConfiguredResources(ctx, p.host)
 	recordProblem(promoter.MainFile, err)
 	return out
+}
+
+// confirm lets the promoter start the targets, and returns which of the failed paths still have an old file. A file
+// that the user has edited remains in use.
+func (p Installer) confirm(ctx context.Context, failed []string) (outdated []string) {
+	var blocked []string
+	for _, path := range failed {
+		data, err := p.host.ReadFile(ctx, path)
+		if !gatewayconf.IsTargetPath(path) || errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		outdated = append(outdated, path)
+		if err != nil || gatewayconf.IsUnmodified(string(data)) {
+			blocked = append(blocked, path)
+		}
+	}
+	if ctx.Err() == nil {
+		p.confirmation.Give(blocked)
+	}
+	return outdated
 }
 
 // inspect determines whether the services of a file are running on this node. If the node is Primary, it adds

@@ -57,8 +57,9 @@ func filterOf(h hostio.Host, a *reactor.Agent) (filter, error) {
 	return f, nil
 }
 
+// command uses the table mangle, because firewalls flush the table filter and put their own rules first in it.
 func (f filter) command(args ...string) hostio.Cmd {
-	return hostio.Command(append([]string{f.tool, "-w"}, args...)...)
+	return hostio.Command(append([]string{f.tool, "-w", "-t", "mangle"}, args...)...)
 }
 
 // state returns the rules of the chain, which are nil if it does not exist, and whether packets are sent to it.
