@@ -60,6 +60,21 @@ func TestFailedDiskIsolatesStalePeer(t *testing.T) {
 	}
 }
 
+// A node is online again before it has reported on its replicas. Its last report still shows all connections.
+func TestReportFromBeforeARebootDoesNotEndTheIsolation(t *testing.T) {
+	c := threeDisks(t)
+	c.reportState("n2", "UpToDate", connected("n0"), connected("n1"))
+	c.setOnline("n2", false)
+	c.reportState("n0", "UpToDate", connected("n1"), disconnected("n2"))
+	c.reportState("n1", "Failed", connected("n0"), disconnected("n2"))
+	c.amendReport("n2", func(st *model.ResourceStatus) { st.Progress, st.PredatesRestart = model.ProgressWorking, true })
+	c.setOnline("n2", true)
+	c.reportState("n1", "Diskless", connected("n0"), disconnected("n2"))
+	if c.mayConnect("n1", "n2") {
+		t.Error("n1 connects to a node that may have stale data")
+	}
+}
+
 // Two nodes that were disconnected together have each other's data, which says nothing about what the other
 // nodes have written since.
 func TestStalePeersDoNotConfirmEachOther(t *testing.T) {

@@ -36,8 +36,8 @@ func arbitratePrimaries(tx *model.Tx, d *model.Definition) {
 
 // drbdStatus returns the report of an online replica.
 func drbdStatus(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
-	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return st, ok && r.DRBD != nil && st.DRBD != nil && w.Online(r.Node)
+	st, isLive := replica.LiveDRBDStatus(w, r.Definition, r.Node)
+	return st, isLive && r.DRBD != nil
 }
 
 // arbitrate returns the decision for a separated replica, or "" if it has to wait.

@@ -132,6 +132,7 @@ func invalidateReports(tx *model.Tx, node string) {
 			continue
 		}
 		next := *st
+		next.PredatesRestart = true
 		if st.DRBD != nil {
 			report := *st.DRBD
 			report.ConfigApplied, next.DRBD = false, &report

@@ -164,6 +164,8 @@ type ResourceStatus struct {
 	// fingerprint, the satellite has not seen the latest change.
 	Fingerprint string
 	Progress    Progress
+	// PredatesRestart means that the satellite has been restarted since this report. Its host may have rebooted.
+	PredatesRestart bool
 	// Activity describes what the satellite is doing or waiting for.
 	Activity string
 	// Waiting means that the satellite has no steps to run for ProgressWorking until something else happens.

@@ -288,7 +288,7 @@ func IsDisconnected(w *model.World, definition, node, peer string) bool {
 	if !ok || st.DRBD == nil {
 		return false
 	}
-	if !w.Online(node) {
+	if !w.Online(node) || st.PredatesRestart {
 		return !reportsConnected(st, peer) && st.DRBD.Role != "" &&
 			!slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
 	}
@@ -304,16 +304,21 @@ func reportsDisconnected(st *model.ResourceStatus, peer string) bool {
 // IsUpWithoutPeer reports whether DRBD is running on an online node and is not known to be connected to the
 // peer. The node may not even have the peer in its configuration.
 func IsUpWithoutPeer(w *model.World, definition, node, peer string) bool {
+	st, isRunning := LiveDRBDStatus(w, definition, node)
+	return isRunning && !reportsConnected(st, peer)
+}
+
+// LiveDRBDStatus returns the status of a replica if it shows the present state of DRBD. A node is online again before
+// it has reported on all replicas, and until then they show the connections from before its restart.
+func LiveDRBDStatus(w *model.World, definition, node string) (*model.ResourceStatus, bool) {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	running := ok && st.DRBD != nil && w.Online(node)
-	return running && !IsConnected(w, definition, node, peer)
+	return st, ok && st.DRBD != nil && w.Online(node) && !st.PredatesRestart
 }
 
 // IsConnected reports whether an online node reports a DRBD connection to the peer.
 func IsConnected(w *model.World, definition, node, peer string) bool {
-	st, ok := w.ResourceStatus.Get(definition, node)
-	running := ok && st.DRBD != nil && w.Online(node)
-	return running && reportsConnected(st, peer)
+	st, isRunning := LiveDRBDStatus(w, definition, node)
+	return isRunning && reportsConnected(st, peer)
 }
 
 // reportsConnected reports whether st shows a DRBD connection to the peer.
