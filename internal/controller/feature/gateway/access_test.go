@@ -146,3 +146,24 @@ func TestNetworksAreRefusedUnderDRBDReactor(t *testing.T) {
 		c.expectTargetRejected("POST", "nvme-of", nvmeBody, "drbd-reactor cannot restrict")
 	})
 }
+
+func TestTargetStopsAfterItsNodeHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		failed := c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary
+		c.PowerOff(failed)
+		time.Sleep(time.Minute)
+		if status := c.mustCallGateway("POST", nvmePath+"/stop", "").Status; status.Primary != "" {
+			t.Errorf("the stopped target is active on %s", status.Primary)
+		}
+	})
+}
+
+func TestNetworksMustAdmitAnyClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		c.expectTargetRejected("POST", "nvme-of", strings.Replace(nvmeBody, `"10.0.0.5/32",`, "", 1), "IP version")
+	})
+}

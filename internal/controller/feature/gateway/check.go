@@ -250,7 +250,21 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 	if p.kind == model.TargetNFS { // the server checks the networks itself
 		t.Allowed, t.Networks = t.Networks, nil
 	}
-	return nil
+	return checkNetworksMatch(t)
+}
+
+// checkNetworksMatch rejects networks from which no address of a target can be reached.
+func checkNetworksMatch(t *model.Target) error {
+	matches := func(network string) bool {
+		return slices.ContainsFunc(t.Addresses, func(address string) bool {
+			return strings.Contains(address, ":") == strings.Contains(network, ":")
+		})
+	}
+	if len(t.Networks) == 0 || slices.ContainsFunc(t.Networks, matches) {
+		return nil
+	}
+	return invalidFieldError("allowed_ips", "no network has the IP version of a service address",
+		"Add a network from which clients reach %s.", t.Addresses[0])
 }
 
 func (p protocol) setImplementation(w *model.World, t *model.Target, requested string) error {

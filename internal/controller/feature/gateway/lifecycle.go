@@ -3,13 +3,14 @@ package gateway
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
 // ActiveNode returns the node on which the resource of a target is in use, or "". The last report of an
-// offline node counts unless an online node now uses the resource.
+// offline node counts unless an online node now uses the resource, or has quorum without that node.
 func ActiveNode(w *model.World, t *model.Target) string {
 	offlineNode := ""
 	for r := range w.Resources.Under(t.Definition) {
@@ -20,9 +21,20 @@ func ActiveNode(w *model.World, t *model.Target) string {
 		if w.Online(r.Node) {
 			return r.Node
 		}
-		offlineNode = r.Node
+		if !isOutvoted(w, r) {
+			offlineNode = r.Node
+		}
 	}
 	return offlineNode
+}
+
+// isOutvoted reports whether the other nodes have quorum and do not reach r, which therefore cannot serve any data.
+func isOutvoted(w *model.World, r *model.Resource) bool {
+	return !replica.MayBePrimary(w, r) &&
+		slices.ContainsFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
+			st, isLive := replica.LiveDRBDStatus(w, o.Definition, o.Node)
+			return isLive && replica.ReportsQuorum(st)
+		})
 }
 
 // unservedReasons returns, for each node, why a started target is not known to be served. The map is empty if
