@@ -3,7 +3,9 @@ package physical
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -88,6 +90,11 @@ func (m *Creator) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalSto
 		}
 	}
 	o.Pool, err = creator.ScanDevicePool(ctx, h, req.ProviderKind, PoolName(req))
+	if errors.Is(err, fs.ErrNotExist) {
+		return o, apierror.New(v1.FailSatelliteDoesNotSupportProvider, "This node cannot create %s pools.",
+			req.ProviderKind).Because("%v", err).
+			Fix("Install the tools for this kind of pool, or use a kind that 'node info' shows as supported.").Wrap(err)
+	}
 	return o, err
 }
 

@@ -25,7 +25,7 @@ func (m *Creator) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, err
 			Because("only LVM, LVM_THIN, ZFS and ZFS_THIN support this").Fix("Use one of these kinds.")
 	case len(req.DevicePaths) == 0:
 		return nil, bad("device_paths", "it is empty", "Specify at least one device.")
-	case req.VDOEnable && !supportsVDO:
+	case req.VDOEnable && (!supportsVDO || req.ProviderKind != v1.ProviderKindLvmThin):
 		return nil, bad("vdo_enable", "the pool is not of kind LVM_THIN",
 			"Use that kind, or omit it. ZFS has its own properties compression and dedup.")
 	case !req.VDOEnable && (req.VDOLogicalSizeKiB != 0 || req.VDOSlabSizeKiB != 0):
