@@ -102,6 +102,9 @@ func (k connectionKind) pathCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
+			if err := k.warnIfNoPath(ctx, c); err != nil {
+				return err
+			}
 			return c.ShowChange(k.modify(ctx, c, api, c.Args.Str("node_a"), c.Args.Str("node_b"),
 				patch{deleteNamespaces: []string{"Paths/" + c.Args.Str("path_name")}}))
 		},
@@ -123,6 +126,19 @@ func (k connectionKind) pathCommand() *cli.Command {
 	}
 	return &cli.Command{Name: "path", Aliases: []string{"p"}, Short: "Manages the network paths of a connection.",
 		Sub: []*cli.Command{create, remove, list}}
+}
+
+// warnIfNoPath warns before the deletion of a path that does not exist, which the API reports as a success.
+func (k connectionKind) warnIfNoPath(ctx context.Context, c *cli.Call) error {
+	if c.IsLinstor() || c.Globals.Curl {
+		return nil
+	}
+	props, err := k.props(ctx, c, c.Args.Str("node_a"), c.Args.Str("node_b"))
+	isOfPath := func(key string) bool { return strings.HasPrefix(key, "Paths/"+c.Args.Str("path_name")+"/") }
+	if err == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(props)), isOfPath) {
+		c.Warnf("The connection has no path '%s'; see 'path list'.", c.Args.Str("path_name"))
+	}
+	return err
 }
 
 // maxPropsTextLength is the number of bytes after which propsText truncates its result.

@@ -261,10 +261,16 @@ func drbdReplicaState(w *model.World, d *model.Definition, r *model.Resource, st
 		return ReplicaCreating
 	case isSyncTarget(st):
 		return ReplicaSyncing
-	case st.Progress == model.ProgressWorking:
+	case st.Progress == model.ProgressWorking && !isLocked(w, r, st):
 		return ReplicaCreating
 	}
 	return ReplicaStale
+}
+
+// isLocked reports whether a replica waits for the master passphrase, which can take any time.
+func isLocked(w *model.World, r *model.Resource, st *model.ResourceStatus) bool {
+	_, isUnlocked := w.MasterKey()
+	return st.Waiting && !isUnlocked && model.HasLayer(r.Stack, v1.LayerTypeLuks)
 }
 
 // isSyncTarget reports whether a replica is receiving a resync.

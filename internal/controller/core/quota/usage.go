@@ -72,7 +72,7 @@ func usageOf(w *model.World, d *model.Definition) (u usage) {
 		for _, v := range s.Volumes {
 			kib := snapshotKiB(s, v)
 			largestKiB[v.Number] = max(largestKiB[v.Number], kib)
-			u[storageKiB] += kib * int64(len(s.Nodes))
+			u[storageKiB] += kib * copiesOf(w, s)
 		}
 	}
 	for _, kib := range largestKiB {
@@ -80,6 +80,17 @@ func usageOf(w *model.World, d *model.Definition) (u usage) {
 	}
 	u[volumeCount] = int64(max(len(largestKiB), ports, 1))
 	return u
+}
+
+// copiesOf returns the number of nodes that have a snapshot, or that will get it without another request.
+func copiesOf(w *model.World, s *model.SnapshotDefinition) int64 {
+	copies := int64(len(s.Nodes))
+	for r := range w.Resources.Under(s.Definition) {
+		if _, has := s.OnNode(r.Node); !has && slices.Contains(r.WantedSnapshots, s.UUID) {
+			copies++
+		}
+	}
+	return copies
 }
 
 // requestedKiB returns the size of the disks that the replica count of a resource asks for, and that do not exist yet.

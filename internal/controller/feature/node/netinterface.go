@@ -219,6 +219,11 @@ func removeInterface(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInUse, "Net interface '%s' of node '%s' is in use.", old.Name, n.Name).
 			Because("the node's property PrefNic refers to it").Fix("Change or delete the property first.")
 	}
+	if path := pathOver(tx.World, n.Name, old.Name); path != "" {
+		return nil, apierror.New(v1.FailInUse, "Net interface '%s' of node '%s' is in use.", old.Name, n.Name).
+			Because("a path of DRBD uses it, whose traffic would move to another network").
+			Fix("Delete that path first: %s", path)
+	}
 	next := *n
 	next.Interfaces = slices.DeleteFunc(slices.Clone(n.Interfaces), func(i model.NetInterface) bool {
 		return i.Name == old.Name
@@ -242,4 +247,29 @@ func removeInterface(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}
 	tx.PutNode(&next)
 	return out, nil
+}
+
+// pathOver returns the command that deletes a path that uses a net interface, or "" if there is none.
+func pathOver(w *model.World, node, nic string) string {
+	find := func(props map[string]string) (path string, found bool) {
+		for key, value := range props {
+			parts := strings.Split(key, "/")
+			isPath := len(parts) == 3 && parts[0] == "Paths"
+			if isPath && model.Key(parts[2], value) == model.Key(node, nic) {
+				return parts[1], true
+			}
+		}
+		return "", false
+	}
+	for c := range w.NodeConns.All {
+		if path, found := find(c.Props); found {
+			return strings.Join([]string{"node-connection path delete", c.A, c.B, path}, " ")
+		}
+	}
+	for c := range w.ResourceConns.All {
+		if path, found := find(c.Props); found {
+			return strings.Join([]string{"resource-connection path delete", c.A, c.B, c.Definition, path}, " ")
+		}
+	}
+	return ""
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Restore recreates the resource of an entry, with new DRBD minor numbers and ports. The nodes get no grant to create
@@ -43,7 +44,9 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 	}
 	for _, c := range e.Connections {
 		if slices.Contains(nodes, c.A) && slices.Contains(nodes, c.B) {
-			c.Definition = d.Name
+			// Nobody would end a live migration that was under way at the deletion.
+			c.Definition, c.Props = d.Name, maps.Clone(c.Props)
+			delete(c.Props, prop.KeyLiveMigration)
 			tx.PutResourceConn(&c)
 		}
 	}

@@ -82,8 +82,8 @@ func networks() Constraint {
 	c := pattern(".+", "networks separated by commas, such as 10.0.0.0/24,10.0.1.5/32")
 	c.validate = func(line string) error {
 		for network := range strings.SplitSeq(line, ",") {
-			if _, err := netip.ParsePrefix(network); err != nil {
-				return fmt.Errorf("'%s' is not a network such as 10.0.0.0/24", network)
+			if p, err := netip.ParsePrefix(network); err != nil || p != p.Masked() {
+				return fmt.Errorf("'%s' is not a network such as 10.0.0.0/24, or 10.0.0.5/32 for one host", network)
 			}
 		}
 		return nil

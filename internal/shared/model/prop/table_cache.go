@@ -11,7 +11,7 @@ func cacheTable() []Property {
 			Constraint: oneOf("writeback", "writethrough", "passthrough"),
 			Default:    "writethrough",
 			in:         cacheClasses,
-			Help:       "Operating mode, which determines when writes reach the slow device",
+			Help:       "Operating mode, which determines when writes reach the slow device; applies at activation",
 		},
 		{Key: "Cache/MetaPool", Constraint: poolName(), in: cacheClasses,
 			Help: "Storage pool of the cache metadata; the cache's own pool if not set"},

@@ -417,8 +417,13 @@ func (t *Taker) send(ctx context.Context, node string, req wire.SnapshotRequest)
 
 // nodeError returns the error for a snapshot that failed on a node.
 func nodeError(node string, err error) error {
+	fix := "Fix the problem and run the command again."
+	if refusal, ok := errors.AsType[*link.RefusedError](err); ok {
+		fix = cmp.Or(refusal.Problem.Correction, fix)
+	} else if known, ok := apierror.As(err); ok {
+		fix = cmp.Or(known.Correction, fix)
+	}
 	return apierror.New(v1.FailUnknownError, "The snapshot was not created.").Because("on node '%s': %v", node, err).
-		Fix("Fix the problem and run the command again. The nodes resume writes automatically, and the "+
-			"partial snapshot is removed.").
+		Fix("%s The nodes resume writes automatically, and the partial snapshot is removed.", fix).
 		Ref("Node", node).Wrap(err)
 }
