@@ -116,11 +116,12 @@ func migrationLosesController(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.powerCut(ctx, t, m.source, func() {
 		restartController()
 		c.awaitScript(ctx, t, m.target, "the demotion", "drbdsetup status vol | grep '^ *disk:Outdated'")
-		t.Log(mustShell(ctx, t, m.target, "dmesg | grep -E 'susp-io|state change|primary_nodes' | tail -40"))
 		m.close(ctx, t, c, m.target)
 		noError(t, l.Heal(ctx))
 	})
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
+	// The diskless node has last seen the target's generation, and accepts no disk until it has been repaired.
+	c.awaitScript(ctx, t, l.Node(1), "the repair", "drbdsetup status vol | grep peer-disk:UpToDate")
 	r.check(ctx, t, l.Nodes()...)
 }
 
