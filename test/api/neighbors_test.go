@@ -33,7 +33,8 @@ func TestInterfaceOfAPathCannotBeDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := clustertest.WithThreeReplicas(t, 3)
 		defer c.Close()
-		const connection, nic = "/v1/resource-definitions/data/resource-connections/n1/n2", "/v1/nodes/n1/net-interfaces"
+		const connection = "/v1/resource-definitions/data/resource-connections/n1/n2"
+		const nic = "/v1/nodes/n1/net-interfaces"
 		c.Must("POST", nic, v1.NetInterface{Name: "fast", Address: "10.9.0.1"})
 		c.Must("POST", "/v1/nodes/n2/net-interfaces", v1.NetInterface{Name: "fast", Address: "10.9.0.2"})
 		c.Must("PUT", connection, v1.ResourceConnectionModify{
@@ -51,7 +52,8 @@ func TestLiveMigrationDoesNotSurviveTheTrash(t *testing.T) {
 		const data = "/v1/resource-definitions/data"
 		c.HoldOpen("n1")
 		c.Must("POST", data+"/resources/n2/make-available", v1.ResourceMakeAvailable{AutoManageDualPrimary: true})
-		if err := c.Node("n1").Machine.Release(clustertest.DRBDDevice); err != nil || c.World().LiveMigration("data") == nil {
+		err := c.Node("n1").Machine.Release(clustertest.DRBDDevice)
+		if err != nil || c.World().LiveMigration("data") == nil {
 			t.Fatal("no migration is under way:", err)
 		}
 		c.Must("DELETE", data, nil)

@@ -67,7 +67,9 @@ func TestReportFromBeforeARebootDoesNotEndTheIsolation(t *testing.T) {
 	c.setOnline("n2", false)
 	c.reportState("n0", "UpToDate", connected("n1"), disconnected("n2"))
 	c.reportState("n1", "Failed", connected("n0"), disconnected("n2"))
-	c.amendReport("n2", func(st *model.ResourceStatus) { st.Progress, st.PredatesRestart = model.ProgressWorking, true })
+	c.amendReport("n2", func(st *model.ResourceStatus) {
+		st.Progress, st.PredatesRestart = model.ProgressWorking, true
+	})
 	c.setOnline("n2", true)
 	c.reportState("n1", "Diskless", connected("n0"), disconnected("n2"))
 	if c.mayConnect("n1", "n2") {
