@@ -40,7 +40,7 @@ func createPoolAction() Action {
 				Kind:  "text",
 				Help:  "Use the same name on all nodes whose pools a resource group may choose from.",
 			},
-				{Name: "kind", Label: "Kind", Kind: "select", Options: poolKinds()}}
+				{Name: "kind", Label: "Kind", Kind: "select", Options: poolKinds()}, poolLayoutField()}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			n, node, devices := strings.TrimSpace(v.Get("name")), "", []string{}
@@ -50,19 +50,28 @@ func createPoolAction() Action {
 			}
 			args := append([]string{"holdfast", "physical-storage", "create-device-pool",
 				strings.ReplaceAll(strings.ToLower(v.Get("kind")), "_", ""), node}, devices...)
-			return Call{
-				Method: "POST",
-				Path:   apiPath("physical-storage", node),
-				Body: v1.PhysicalStorageCreate{
-					ProviderKind:    v1.ProviderKind(v.Get("kind")),
-					DevicePaths:     devices,
-					PoolName:        n,
-					WithStoragePool: &v1.PhysicalStorageStoragePoolCreate{Name: n},
-				},
-				Command: commandLine(append(args, "--pool-name", n, "--storage-pool", n)...),
-			}, checkRequired(v, "name", "device")
+			args = append(args, "--pool-name", n, "--storage-pool", n)
+			body := v1.PhysicalStorageCreate{ProviderKind: v1.ProviderKind(v.Get("kind")), DevicePaths: devices,
+				PoolName: n, WithStoragePool: &v1.PhysicalStorageStoragePoolCreate{Name: n}}
+			if layout := v.Get("layout"); layout == layoutVDO {
+				body.VDOEnable, args = true, append(args, "--vdo-enable")
+			} else if layout != "" {
+				body.RaidLevel, args = layout, append(args, "--raid-level", layout)
+			}
+			return Call{Method: "POST", Path: apiPath("physical-storage", node), Body: body,
+				Command: commandLine(args...)}, checkRequired(v, "name", "device")
 		},
 	}
+}
+
+const layoutVDO = "VDO"
+
+// poolLayoutField selects a RAID level or VDO, which cannot be combined.
+func poolLayoutField() Field {
+	return Field{Name: "layout", Label: "Layout", Kind: "select",
+		Help: "RAID needs LVM and several devices of one node. VDO needs thin LVM.",
+		Options: []Option{{"", "Plain"}, {"RAID1", "RAID 1"}, {"RAID10", "RAID 10"}, {"RAID5", "RAID 5"},
+			{"RAID6", "RAID 6"}, {layoutVDO, "Compressed and deduplicated (VDO)"}}}
 }
 
 // splitByNode divides a form into one form for the devices of each node.
