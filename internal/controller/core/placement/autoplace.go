@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -186,7 +187,13 @@ func placeAndAdd(
 func Adjust(
 	tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter,
 ) (messages []v1.ApiCallRc, complete bool) {
-	if d, ok := tx.Definitions.Get(definition); ok && d.DataLost != nil {
+	d, ok := tx.Definitions.Get(definition)
+	if ok && len(d.Volumes) == 0 && len(slices.Collect(tx.UserSnapshots(d.Name))) > 0 {
+		// Replicas would keep the snapshots from being restored into the resource.
+		return []v1.ApiCallRc{{RetCode: v1.MaskInfo, ObjRefs: map[string]string{"RscDfn": d.Name},
+			Message: "Resource '" + d.Name + "' only holds snapshots, and gets no replicas."}}, true
+	}
+	if ok && d.DataLost != nil {
 		return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": d.Name},
 			Message: "No disk was added to resource '" + d.Name + "'.",
 			Cause:   "Its last disk was deleted or lost, so a new disk would be empty.",

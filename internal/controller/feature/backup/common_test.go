@@ -95,3 +95,19 @@ func TestSnapshotWithTheNameOfTheBaseIsNoBase(t *testing.T) {
 		away.ExpectData("aa", "before", "n1", "n2")
 	})
 }
+
+// A failover adjusts the group after each resource, while the others have yet to be restored.
+func TestAdjustingAGroupLeavesReceivedSnapshotsRestorable(t *testing.T) {
+	withSites(t, func(t *testing.T, home, away *clustertest.Cluster) {
+		home.WriteData("n1", "shipped")
+		ship(t, home, v1.BackupShip{DownloadOnly: true})
+		away.Must("POST", "/v1/resource-groups/adjustall", v1.ResourceGroupAdjust{})
+		for s := range away.World().UserSnapshots("aa") {
+			away.Must("POST", "/v1/resource-definitions/aa/snapshot-restore-resource/"+s.Name,
+				v1.SnapshotRestore{ToResource: "aa"})
+			away.ExpectData("aa", "shipped", s.Nodes[0].Node)
+			return
+		}
+		t.Error("no snapshot was received")
+	})
+}
