@@ -157,6 +157,9 @@ func TestTargetStopsAfterItsNodeHasFailed(t *testing.T) {
 		if status := c.mustCallGateway("POST", nvmePath+"/stop", "").Status; status.Primary != "" {
 			t.Errorf("the stopped target is active on %s", status.Primary)
 		}
+		if _, _, text := c.callGateway("DELETE", nvmePath, ""); strings.Contains(text, "still uses") {
+			t.Errorf("the deletion blames a node that is down: %s", text)
+		}
 	})
 }
 

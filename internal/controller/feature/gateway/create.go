@@ -219,8 +219,8 @@ func checkAllOnline(w *model.World, t *model.Target) error {
 		if !w.Online(node) {
 			return apierror.New(v1.FailInvalidRequest, "Cannot change the %s now.", DisplayName(t.Kind, t.ID)).
 				Because("node '%s' is offline, and could serve the target with its old settings", node).
-				Fix("Start its satellite. If the node is down for longer, run 'resource delete %s %s' first.",
-					node, t.Definition)
+				Fix("Start its satellite. If the node is down for longer, run 'resource delete %s %s' first, "+
+					"and replace that replica later; see 'status'.", node, t.Definition)
 		}
 	}
 	return nil

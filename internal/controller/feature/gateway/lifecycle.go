@@ -21,7 +21,8 @@ func ActiveNode(w *model.World, t *model.Target) string {
 		if w.Online(r.Node) {
 			return r.Node
 		}
-		if !isOutvoted(w, r) {
+		// The peers of a deleted replica may be down already. It has no quorum without them.
+		if d, _ := w.Definitions.Get(t.Definition); d.Deleting == nil && !isOutvoted(w, r) {
 			offlineNode = r.Node
 		}
 	}
