@@ -96,6 +96,7 @@ func replicatedScenarios(drbd []string) []Scenario {
 		{Name: "replicated/failed-disk", Modules: drbd, Binaries: true, Run: failedDisk},
 		{Name: "replicated/dead-idle-disk", Modules: drbd, Binaries: true, Run: deadIdleDisk},
 		{Name: "replicated/power-cut-during-resync", Modules: drbd, Binaries: true, Run: powerCutDuringResync},
+		{Name: "replicated/write-during-paused-resync", Modules: drbd, Binaries: true, Run: writeDuringPausedResync},
 		{Name: "replicated/isolated-primary", Modules: drbd, Binaries: true, Run: isolatedPrimary},
 		{Name: "replicated/grow-under-load", Modules: drbd, Binaries: true, Run: growUnderLoad},
 		{Name: "replicated/twenty-at-once", Modules: drbd, Binaries: true, Run: spawnTwenty},

@@ -21,6 +21,8 @@ const (
 	maxStallTimeout      = 5 * time.Minute
 	resyncStallTimeout   = time.Minute
 	skippedResyncTimeout = 10 * time.Second
+	// pausedResyncTimeout is well below the 42 seconds after which a Primary gives up on a peer.
+	pausedResyncTimeout = 8 * time.Second
 )
 
 // suspendedStall is the Stall of a resource whose I/O is suspended because it has no data or no quorum.
@@ -41,6 +43,9 @@ type Stall struct {
 	// RemainingKiB is the amount of data that a stalled resync still has to receive, unchanged for the
 	// duration of the stall. It is 0 for other stalls.
 	RemainingKiB int64
+	// IsPaused is set if the resync is paused with unfinished requests, and nothing has arrived since ReceivedKiB.
+	IsPaused    bool
+	ReceivedKiB int64
 	// IsReconciliation is set if both disks stay Consistent after the loss of a Primary.
 	IsReconciliation bool
 	// IsSizeMissing is set if a diskless volume has not learned its size from the peer.
@@ -59,6 +64,7 @@ func (s stallTimes) update(states map[string]State, now time.Time) stallTimes {
 	for name, state := range states {
 		seen := transientStates(state)
 		maps.Copy(seen, incomingResyncs(state))
+		maps.Copy(seen, unfinishedPauses(state))
 		maps.Copy(seen, pendingReconciliations(state))
 		maps.Copy(seen, missingSizes(state))
 		maps.Copy(seen, skippedResyncs(state))
@@ -112,6 +118,22 @@ func incomingResyncs(s State) map[Stall]bool {
 	return out
 }
 
+// unfinishedPauses returns the paused incoming resyncs that still have requests. DRBD 9.3.3 holds back the discards of
+// a thin resync to merge them with the next ones, which a paused resync never requests. A write to those blocks then
+// hangs on both nodes, until the resync continues or its connection is dropped.
+func unfinishedPauses(s State) map[Stall]bool {
+	out := map[Stall]bool{}
+	for id, l := range s.Connections {
+		for n, p := range l.Volumes {
+			if p.Replication == drbd.PausedSyncT && p.OutOfSyncKiB > 0 && p.Pending+p.Unacked > 0 {
+				out[Stall{Volume: n, Peer: id, RemainingKiB: p.OutOfSyncKiB, IsPaused: true,
+					ReceivedKiB: p.ReceivedKiB}] = true
+			}
+		}
+	}
+	return out
+}
+
 // resetStall restarts the timeout of a stall, so that the next recovery attempt waits as long as the first.
 func (l *Layer) resetStall(resource string, stall Stall) {
 	l.mu.Lock()
@@ -149,6 +171,8 @@ func (stall Stall) timeout(sizeKiB int64) time.Duration {
 	switch {
 	case stall == suspendedStall:
 		return maxStallTimeout
+	case stall.IsPaused:
+		return pausedResyncTimeout
 	case stall.RemainingKiB > 0:
 		return resyncStallTimeout
 	case stall.IsResyncSkipped:

@@ -166,6 +166,9 @@ func (p *planner) waitForTransientStates() {
 	if len(skippedResyncs(*s)) > 0 && !p.mayMissPrimary() {
 		p.out.rescanWithin(negotiationTimeout)
 	}
+	if len(unfinishedPauses(*s)) > 0 {
+		p.out.rescanWithin(pausedResyncTimeout / 2)
+	}
 	if len(missingSizes(*s)) > 0 {
 		p.wait("A volume has not received its size from the diskful replicas.")
 	}
