@@ -16,8 +16,8 @@ func writeDuringPausedResync(ctx context.Context, t *testing.T, l *vm.Lab) {
 	dev := c.device(ctx, t, source, "vol")
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--c-max-rate", "1M", "--c-min-rate", "0")
 	t.Log(mustShell(ctx, t, target, `drbdadm invalidate vol:n1
-timeout 60 bash -c 'until drbdsetup status vol --statistics | grep -E "unacked:[1-9]"; do sleep 0.1; done'
-drbdadm pause-sync vol:n1; drbdsetup status vol --statistics`))
+timeout 60 bash -c 'until drbdsetup status vol --statistics --verbose | grep -E "unacked:[1-9]"; do sleep 0.1; done'
+drbdadm pause-sync vol:n1; drbdsetup status vol --statistics --verbose`))
 	want := overwrite(ctx, t, source, dev)
 	if log := mustShell(ctx, t, source, "dmesg"); strings.Contains(log, "ko-count") {
 		t.Error("the write has hung until the Primary dropped its peer")
