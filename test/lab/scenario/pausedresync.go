@@ -22,7 +22,6 @@ drbdadm pause-sync vol:n1; drbdsetup status vol --statistics --verbose`))
 	if log := mustShell(ctx, t, source, "dmesg"); strings.Contains(log, "ko-count") {
 		t.Error("the write has hung until the Primary dropped its peer")
 	}
-	t.Log(target.DaemonLog(ctx, vm.BinarySatellite, 8))
 	mustShell(ctx, t, target, "drbdadm resume-sync vol:n1")
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--c-max-rate", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
