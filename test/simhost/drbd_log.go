@@ -35,7 +35,7 @@ func (r *drbdRes) suspendForFencing(l *drbdLink) {
 }
 
 // logPrimaries logs the cluster-wide state change that follows a change of the connections or roles. It models only
-// those during a suspension for fencing. A node without peers has nobody to agree with, and logs nothing.
+// those during a suspension for fencing. A node without peers logs nothing.
 func (n *Network) logPrimaries() {
 	for _, d := range n.nodes {
 		for _, r := range d.res {

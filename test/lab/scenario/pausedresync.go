@@ -10,7 +10,7 @@ import (
 
 // writeDuringPausedResync pauses the resync of unallocated blocks, and overwrites the volume. DRBD pauses a resync
 // too if its source turns out to be behind, as after a power failure of all nodes. The discards that DRBD 9.3.3 has
-// held back must not block the write until the Primary drops its peer.
+// delayed must not block the write until the Primary drops its peer.
 func writeDuringPausedResync(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, source, target := threeReplicas(ctx, t, l), l.Node(2), l.Node(3)
 	dev := c.device(ctx, t, source, "vol")

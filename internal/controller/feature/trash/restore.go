@@ -44,7 +44,7 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 	}
 	for _, c := range e.Connections {
 		if slices.Contains(nodes, c.A) && slices.Contains(nodes, c.B) {
-			// Nobody would end a live migration that was under way at the deletion.
+			// No client would end a live migration that was under way at the deletion.
 			c.Definition, c.Props = d.Name, maps.Clone(c.Props)
 			delete(c.Props, prop.KeyLiveMigration)
 			tx.PutResourceConn(&c)

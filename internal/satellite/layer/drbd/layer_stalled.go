@@ -118,7 +118,7 @@ func incomingResyncs(s State) map[Stall]bool {
 	return out
 }
 
-// unfinishedPauses returns the paused incoming resyncs that still have requests. DRBD 9.3.3 holds back the discards of
+// unfinishedPauses returns the paused incoming resyncs that still have requests. DRBD 9.3.3 delays the discards of
 // a thin resync to merge them with the next ones, which a paused resync never requests. A write to those blocks then
 // hangs on both nodes, until the resync continues or its connection is dropped.
 func unfinishedPauses(s State) map[Stall]bool {
