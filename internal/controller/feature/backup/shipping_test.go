@@ -214,6 +214,8 @@ func TestShipWithLinstorProtocol(t *testing.T) {
 			t.Errorf("shipment from an unexpected host: %+v", b)
 		}
 		dst.Must("PUT", "/v1/remotes/linstor/near", v1.LinstorRemote{URL: "192.0.2.2", ClusterID: id})
+		dst.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{
+			OverrideProps: map[string]string{"Holdfast/Backup/LinstorSenders": "192.0.2.0/24"}})
 		if b := ship("copy"); !b.Success {
 			t.Fatalf("shipping: %+v", b)
 		}
