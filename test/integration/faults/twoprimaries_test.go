@@ -267,11 +267,32 @@ func TestWithoutQuorumTheTargetDoesNotContinueBesideASilentSource(t *testing.T) 
 		m.Node(source).Stop()
 		m.Network.Isolate(source)
 		time.Sleep(time.Minute)
-		m.expectWrite(target, simhost.ErrSuspended)
+		m.expectDemotion(target)
 		m.release(target)
 		time.Sleep(time.Second)
 		m.expectWrite(target, nil)
 	})
+}
+
+func TestWithoutQuorumTheTargetCanReopenAfterTheSourceHasFailed(t *testing.T) {
+	for _, hasController := range []bool{true, false} {
+		t.Run(fmt.Sprint("controller ", hasController), func(t *testing.T) {
+			runMigrations(t, func(m migration) {
+				m.Must("PUT", dataPath, v1.ResourceDefinitionModify{
+					OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
+				if !hasController {
+					m.StopController()
+				}
+				m.PowerOff(source)
+				time.Sleep(35 * time.Second)
+				m.expectDemotion(target)
+				m.release(target)
+				m.HoldOpen(target)
+				m.ExpectReads("old", target)
+				m.expectWrite(target, nil)
+			})
+		})
+	}
 }
 
 func TestSnapshotDoesNotEndTheSuspension(t *testing.T) {

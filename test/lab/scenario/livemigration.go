@@ -125,6 +125,46 @@ func migrationLosesController(ctx context.Context, t *testing.T, l *vm.Lab) {
 	r.check(ctx, t, l.Nodes()...)
 }
 
+// migrationWithoutQuorum has only two nodes, so the target cannot tell a failed link from a failed source. It must
+// give up its role in both cases. The source continues in the first, and the target opens the device again in the
+// second. Neither may end in a split brain.
+func migrationWithoutQuorum(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.runCLI(ctx, t, "node", "set-property", "n1", "AutoplaceTarget", "false")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "16M")
+	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	r, source, target := c.newRegions(ctx, t, l.Node(2)), l.Node(2), l.Node(3)
+	closeAfterDemotion := func() {
+		c.awaitScript(ctx, t, target, "the demotion",
+			"drbdsetup status vol --verbose | grep 'role:Secondary suspended:no'")
+		if r.read(ctx, t, target, 0, 10) != "" {
+			t.Error("the target reads data that may be old")
+		}
+		r.close(ctx, t, c, target)
+	}
+	c.startMigration(ctx, t, r, source, target)
+	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+	noError(t, l.Partition(ctx, 2, 3))
+	r.write(ctx, t, source, 1)
+	closeAfterDemotion()
+	noError(t, l.Heal(ctx))
+	noError(t, l.StartController(ctx))
+	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	r.close(ctx, t, c, source)
+	r.check(ctx, t, source, target)
+
+	c.startMigration(ctx, t, r, source, target)
+	c.powerCut(ctx, t, source, func() {
+		closeAfterDemotion()
+		noError(t, r.open(ctx, target))
+		r.check(ctx, t, target)
+		r.write(ctx, t, target, 2)
+	})
+	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	r.close(ctx, t, c, target)
+	r.check(ctx, t, source, target)
+}
+
 // migrationLosesLink cuts only the link between the two Primaries, so that both still reach the third node. The
 // source keeps writing, and the virtual machine may continue on the target at any time. The target must therefore
 // never read data that is older than a write that the source has acknowledged.

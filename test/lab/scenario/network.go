@@ -15,6 +15,7 @@ func networkScenarios(drbd []string) []Scenario {
 		{Name: "migration/live", Run: liveMigration},
 		{Name: "migration/node-lost", Run: migrationLosesNode},
 		{Name: "migration/controller-lost", Run: migrationLosesController},
+		{Name: "migration/without-quorum", Run: migrationWithoutQuorum},
 		{Name: "migration/link-lost-at-cutover", Run: cutoverLosesLink},
 		migrationLosesLink(threeReplicas, upToDate),
 		migrationLosesLink(twoReplicasAndClient, diskless),

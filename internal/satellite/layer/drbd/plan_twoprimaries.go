@@ -9,6 +9,8 @@ package drbd
 //     rival has yielded, because the rival would take its failure as a reason to continue.
 //   - If the controller or the rival's satellite does not respond, the node that was Primary first continues, which in
 //     a live migration is the one that runs the virtual machine.
+//   - Without quorum, the other node then gives up its role. It cannot tell a failed rival from a failed link, so it
+//     must not continue. Once its device is closed, it may open it again, as after any failure without quorum.
 
 import (
 	"math/bits"
@@ -101,6 +103,9 @@ func (p *planner) endSeparation() error {
 		p.resumeIO("continue without the other Primary")
 	case history.SuspendedFor < arbitrationDelays*delay:
 		p.out.rescanWithin(rivalPollInterval)
+	case !history.IsFirst && !r.hasExclusiveQuorum():
+		p.giveUpRole()
+		p.resumeIO("end the suspension, because nothing can tell whether the other Primary has failed")
 	}
 	return nil
 }
@@ -141,10 +146,7 @@ func (r *Resource) hasExclusiveQuorum() bool {
 // yield fails the I/O of this node, and outdates its disks, which will miss the writes of the other Primary. The
 // suspension ends last, so that the steps are repeated after an interruption.
 func (p *planner) yield() {
-	if p.o.State.Role == drbd.RolePrimary {
-		p.addCommand(provider.EffectModify, "give up the role to the other Primary, which cannot be reached",
-			"drbdsetup", "secondary", p.w.Resource.FullName(), "--force")
-	}
+	p.giveUpRole()
 	for _, v := range p.w.Resource.volumes() {
 		if d, _ := p.device(v.Number); d.Disk == drbd.DiskUpToDate || d.Disk == drbd.DiskConsistent {
 			p.addCommand(provider.EffectModify, "outdate a disk that will miss the writes of the other Primary",
@@ -152,6 +154,14 @@ func (p *planner) yield() {
 		}
 	}
 	p.resumeIO("end the suspension after the loss of the other Primary")
+}
+
+// giveUpRole fails all I/O of this node until its device is closed.
+func (p *planner) giveUpRole() {
+	if p.o.State.Role == drbd.RolePrimary {
+		p.addCommand(provider.EffectModify, "give up the role to the other Primary, which cannot be reached",
+			"drbdsetup", "secondary", p.w.Resource.FullName(), "--force")
+	}
 }
 
 // resumeIO ends the suspension of all volumes.
