@@ -13,7 +13,7 @@ const (
 	ToleratesZone Tolerance = "any one zone"
 )
 
-// ToleranceCounts counts the resources that have disks, by their Tolerance.
+// ToleranceCounts counts the resources that have disks or depend on one snapshot, by their Tolerance.
 type ToleranceCounts struct {
 	Zone    int `json:"zone"`
 	Node    int `json:"node"`

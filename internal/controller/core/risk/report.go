@@ -27,6 +27,13 @@ func Report(w *model.World, nodes []string) v1.FailureReport {
 			Outcome: impact.Outcome, Replicas: impact.Replicas, Cause: impact.Cause,
 			Interrupted: l.nodes(l.inUse & l.selectMembers(fails))})
 	}
+	for d := range w.Definitions.All {
+		if s, node := soleSnapshot(w, d); s != nil && d.Deleting == nil && fails(node) {
+			t := ofSoleSnapshot(w, s, node)
+			out.Resources = append(out.Resources, v1.ResourceFailure{Name: d.Name, Tolerates: t.Level,
+				Outcome: t.Impact.Outcome, Cause: t.Impact.Cause})
+		}
+	}
 	order := []v1.FailureOutcome{v1.FailureNoData, v1.FailureNoQuorum, v1.FailureSurvived}
 	slices.SortFunc(out.Resources, func(a, b v1.ResourceFailure) int {
 		return cmp.Or(slices.Index(order, a.Outcome)-slices.Index(order, b.Outcome), cmp.Compare(a.Name, b.Name))

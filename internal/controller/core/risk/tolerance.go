@@ -47,8 +47,12 @@ func (a *Assessor) requiredKeys(d *model.Definition) []string {
 	return keys
 }
 
-// Of returns the tolerance of a resource. ok is false if it has no active disk, unless an eviction is the reason.
+// Of returns the tolerance of a resource. ok is false if it has no active disk, unless an eviction is the reason, or
+// its data is a snapshot on one node.
 func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
+	if s, node := soleSnapshot(a.w, d); s != nil {
+		return ofSoleSnapshot(a.w, s, node), true
+	}
 	l := Of(a.w, d)
 	if l.disks == 0 && replica.EvictedLastDisk(a.w, d.Name) != nil {
 		return Tolerance{Level: v1.ToleratesNothing, IsStopped: true}, true

@@ -260,3 +260,23 @@ func TestOperationFollowsARestartAsFull(t *testing.T) {
 		}
 	})
 }
+
+func TestSecondSiteReportsThatItDependsOnOneNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, dst := twoClusters(t)
+		defer src.Close()
+		defer dst.Close()
+		before := cluster.Get[v1.ClusterStatus](dst, "/v1/status").Tolerance.Nothing
+		name := src.Must("POST", "/v1/remotes/far/backups/ship",
+			v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DownloadOnly: true})[0].ObjRefs["Snapshot"]
+		time.Sleep(time.Minute) // simulated time
+		if got := cluster.Get[v1.ClusterStatus](dst, "/v1/status").Tolerance; got.Nothing != before+1 {
+			t.Errorf("the tolerance is %+v", got)
+		}
+		s, _ := dst.World().Snapshots.Get("copy", name)
+		report := cluster.Get[v1.FailureReport](dst, "/v1/explain/failure?nodes="+s.Nodes[0].Node)
+		if len(report.Resources) != 1 || report.Resources[0].Outcome != v1.FailureNoData {
+			t.Errorf("the failure of the receiving node is predicted as %+v", report)
+		}
+	})
+}
