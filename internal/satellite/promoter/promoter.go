@@ -44,9 +44,10 @@ type Config struct {
 }
 
 type manager struct {
-	cfg    Config
-	loader configLoader
-	wg     sync.WaitGroup
+	cfg       Config
+	loader    configLoader
+	wg        sync.WaitGroup
+	startedAt time.Time
 
 	mu          sync.Mutex
 	supervisors map[string]*activeSupervisor
@@ -82,6 +83,7 @@ func Run(ctx context.Context, cfg Config) {
 	m := &manager{
 		cfg:         cfg,
 		loader:      configLoader{host: cfg.Host, log: cfg.Log},
+		startedAt:   time.Now(),
 		supervisors: map[string]*activeSupervisor{},
 	}
 	m.loadRecords(ctx)
@@ -120,7 +122,7 @@ func (m *manager) reconcile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isConfirmed := m.cfg.Targets.current() // it applies only to files that are read afterward
+	isConfirmed := m.cfg.Targets.current(time.Since(m.startedAt)) // it applies only to files that are read afterward
 	configured, err := m.loader.services(ctx)
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ type supervisor struct {
 	node        func(context.Context) string
 	// isManaged reports whether the satellite itself brings the resource up.
 	isManaged func(resource string) bool
-	// isConfirmed is set while the configuration is known to be current; see Confirmation.
+	// isConfirmed is set while the configuration can be trusted; see Confirmation.
 	isConfirmed atomic.Bool
 	// inherited is the configuration with which a previous supervisor or run of the satellite started
 	// services. It is nil once they are stopped or resumed.

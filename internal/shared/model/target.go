@@ -54,6 +54,8 @@ type Target struct {
 	Generation int `json:",omitempty"`
 	// ModifiedGeneration is the Generation of the last change to the addresses or the access rules.
 	ModifiedGeneration int `json:",omitempty"`
+	// StoppedGeneration is the Generation of the last request to stop the target.
+	StoppedGeneration int `json:",omitempty"`
 }
 
 // TargetVolume describes how one volume is presented to clients. Volume 0 is private to the target and holds

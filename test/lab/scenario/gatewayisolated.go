@@ -48,6 +48,25 @@ func gatewayIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 			"\n"+a.detach))
 }
 
+// gatewayWithoutController cuts the power of both disks' nodes, and starts only their satellites again. The target
+// must return with all data.
+func gatewayWithoutController(ctx context.Context, t *testing.T, l *vm.Lab) {
+	a := nvmeAccess()
+	c := startTarget(ctx, t, l, a)
+	client := l.Node(3)
+	mustShell(ctx, t, client, a.attach+loadScript)
+	c.measureStall(ctx, t, client, "power failure", func() {
+		l.Node(1).PowerOff()
+		l.Node(2).PowerOff()
+		for _, n := range []*vm.Node{l.Node(1), l.Node(2)} {
+			noError(t, n.PowerOn(ctx))
+			noError(t, n.StartSatellite(ctx))
+		}
+		mustShell(ctx, t, client, awaitPort(serviceIP, a.port))
+	})
+	t.Log(mustShell(ctx, t, client, stopLoadScript+verifySums+a.detach))
+}
+
 // gatewayTwoTargets serves two targets from one node. Editing the configuration file of one target by hand,
 // or deleting that target, must not affect the other. The target list must report the edited file.
 func gatewayTwoTargets(ctx context.Context, t *testing.T, l *vm.Lab) {

@@ -222,6 +222,7 @@ func gatewayScenarios(drbd []string) []Scenario {
 		{Name: "gateway/two-targets", Modules: drbd, Binaries: true, Run: gatewayTwoTargets},
 		{Name: "gateway/several-nfs-targets", Modules: drbd, Binaries: true, Run: gatewaySeveralNFS},
 		{Name: "gateway/controller", Modules: drbd, Binaries: true, Run: controllerOnDRBD},
+		{Name: "gateway/without-controller", Modules: drbd, Binaries: true, Run: gatewayWithoutController},
 		{Name: "gateway/linstor-gateway", Modules: drbd, Binaries: true, Run: linstorGatewayInterop},
 	}
 }

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -64,4 +66,17 @@ func TiebreakerAdvice(w *model.World, d *model.Definition) string {
 		}
 	}
 	return "Add a node with a satellite and DRBD; it is then used automatically."
+}
+
+// IsOutvoted reports whether other nodes are known to have quorum without r, which therefore cannot serve any data.
+func IsOutvoted(w *model.World, r *model.Resource) bool {
+	d, exists := w.Definitions.Get(r.Definition)
+	if !exists || !UsesQuorum(w, d) || MayBePrimary(w, r) {
+		return false
+	}
+	isUnknown := func(v model.VolumeStatus) bool { return v.DRBD == nil || v.DRBD.Quorum == nil }
+	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool {
+		st, isLive := LiveDRBDStatus(w, o.Definition, o.Node)
+		return isLive && len(st.Volumes) > 0 && !slices.ContainsFunc(st.Volumes, isUnknown) && ReportsQuorum(st)
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
 const (
@@ -90,15 +91,61 @@ func TestRestartedSatelliteDoesNotServeAStoppedTarget(t *testing.T) {
 		c.StopPromoter(offline)
 		c.Node(offline).Stop()
 		time.Sleep(time.Minute)
-		if problems := c.mustCallGateway("POST", nvmePath+"/stop", "").Status.Problems; problems[offline] == "" {
-			t.Errorf("the response does not mention %s: %v", offline, problems)
-		}
+		c.expectTargetRejected("POST", nvmePath+"/stop", "", "node '"+offline+"' could serve it again")
 		c.StopController()
 		c.Node(offline).Start(slog.New(slog.DiscardHandler))
 		c.StartPromoter(offline)
+		for second := range 600 {
+			if second == 30 {
+				c.StartController()
+			}
+			time.Sleep(time.Second)
+			if running := c.Services[offline].Running(); len(running) > 0 {
+				t.Fatalf("%s runs %v after %d seconds", offline, running, second)
+			}
+		}
+		c.mustCallGateway("POST", nvmePath+"/stop", "")
+	})
+}
+
+func TestStopSucceedsOnceTheOfflineNodeIsExcluded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		offline := c.idleNode(c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary)
+		c.Node(offline).Stop()
+		time.Sleep(time.Minute)
+		c.callGateway("POST", nvmePath+"/stop", "")
+		c.Call("DELETE", "/v1/resource-definitions/disk/resources/"+offline, nil)
+		time.Sleep(time.Minute)
+		c.mustCallGateway("POST", nvmePath+"/stop", "")
 		time.Sleep(10 * time.Minute)
 		if running := c.Services[offline].Running(); len(running) > 0 {
 			t.Errorf("%s runs %v", offline, running)
+		}
+	})
+}
+
+func TestRestartedSatellitesTakeATargetOverWithoutTheController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		primary := c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary
+		c.StopController()
+		for _, node := range clustertest.OtherNodes(primary) {
+			c.StopPromoter(node)
+			c.Node(node).Stop()
+			c.Node(node).Start(slog.New(slog.DiscardHandler))
+			c.StartPromoter(node)
+		}
+		c.PowerOff(primary)
+		time.Sleep(90 * time.Second)
+		serving := 0
+		for _, node := range clustertest.OtherNodes(primary) {
+			serving += min(len(c.Services[node].Running()), 1)
+		}
+		if serving != 1 {
+			t.Errorf("%d nodes serve the target", serving)
 		}
 	})
 }
@@ -154,7 +201,8 @@ func TestTargetStopsAfterItsNodeHasFailed(t *testing.T) {
 		failed := c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary
 		c.PowerOff(failed)
 		time.Sleep(time.Minute)
-		if status := c.mustCallGateway("POST", nvmePath+"/stop", "").Status; status.Primary != "" {
+		c.expectTargetRejected("POST", nvmePath+"/stop", "", "has stopped, but node '"+failed+"'")
+		if status := c.mustCallGateway("GET", nvmePath, "").Status; status.Primary != "" {
 			t.Errorf("the stopped target is active on %s", status.Primary)
 		}
 		if _, _, text := c.callGateway("DELETE", nvmePath, ""); strings.Contains(text, "still uses") {
@@ -168,5 +216,7 @@ func TestNetworksMustAdmitAnyClient(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
 		c.expectTargetRejected("POST", "nvme-of", strings.Replace(nvmeBody, `"10.0.0.5/32",`, "", 1), "IP version")
+		c.expectTargetRejected("POST", "nfs", `{"name":"share","service_ip":"10.0.0.98/24","resource_group":"three",`+
+			`"allowed_ips":["fd00::/64"],"volumes":[{"number":1,"size_kib":65536,"export_path":"/"}]}`, "IP version")
 	})
 }

@@ -247,10 +247,13 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 		}
 		t.Networks = append(t.Networks, net.Masked().String())
 	}
+	if err := checkNetworksMatch(t); err != nil {
+		return err
+	}
 	if p.kind == model.TargetNFS { // the server checks the networks itself
 		t.Allowed, t.Networks = t.Networks, nil
 	}
-	return checkNetworksMatch(t)
+	return nil
 }
 
 // checkNetworksMatch rejects networks from which no address of a target can be reached.

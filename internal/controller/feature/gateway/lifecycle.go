@@ -22,20 +22,11 @@ func ActiveNode(w *model.World, t *model.Target) string {
 			return r.Node
 		}
 		// The peers of a deleted replica may be down already. It has no quorum without them.
-		if d, _ := w.Definitions.Get(t.Definition); d.Deleting == nil && !isOutvoted(w, r) {
+		if d, _ := w.Definitions.Get(t.Definition); d.Deleting == nil && !replica.IsOutvoted(w, r) {
 			offlineNode = r.Node
 		}
 	}
 	return offlineNode
-}
-
-// isOutvoted reports whether the other nodes have quorum and do not reach r, which therefore cannot serve any data.
-func isOutvoted(w *model.World, r *model.Resource) bool {
-	return !replica.MayBePrimary(w, r) &&
-		slices.ContainsFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
-			st, isLive := replica.LiveDRBDStatus(w, o.Definition, o.Node)
-			return isLive && replica.ReportsQuorum(st)
-		})
 }
 
 // unservedReasons returns, for each node, why a started target is not known to be served. The map is empty if

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -95,8 +96,18 @@ func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Du
 		return 0, nil
 	case t.ShouldRun() && isRejectedByAll(tx.World, t):
 		return 0, StateError(tx.World, t, "no node can serve it")
+	case len(nodesMissingStop(tx.World, t)) > 0 && IsStopped(tx.World, t):
+		return 0, missedStopError(t, nodesMissingStop(tx.World, t))
 	}
 	return 0, nil
+}
+
+func missedStopError(t *model.Target, nodes []string) error {
+	return apierror.New(v1.FailNotConnected, "The %s has stopped, but %s could serve it again.",
+		DisplayName(t.Kind, t.ID), describe.NodeNames(nodes)).
+		Because("an offline node does not know of the stop, and needs no controller to start a target").
+		Fix("The stop is stored, and reaches the node when its satellite connects. To exclude the node now, "+
+			"run 'resource delete %s %s'.", nodes[0], t.Definition)
 }
 
 func phase(w *model.World, op *model.Operation) string {

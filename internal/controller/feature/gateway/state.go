@@ -92,7 +92,7 @@ func IsSettled(w *model.World, t *model.Target) bool {
 	case t.Deleting != nil, isJustModified(t) && len(unconfirmedNodes(w, t)) > 0:
 		return false
 	case t.Stopped:
-		return IsStopped(w, t)
+		return IsStopped(w, t) && len(nodesMissingStop(w, t)) == 0
 	}
 	// The file systems of an NFS target grow only after its volumes.
 	isGrowing := t.Kind == model.TargetNFS && ExportedKiB(w, t) == 0
@@ -112,6 +112,14 @@ func candidates(w *model.World, t *model.Target) (nodes []string) {
 // isJustModified reports whether the last request for a target has changed its addresses or access rules.
 func isJustModified(t *model.Target) bool {
 	return t.Generation > 0 && t.ModifiedGeneration == t.Generation
+}
+
+// nodesMissingStop returns the offline nodes that have missed the last request, if that was to stop a target.
+func nodesMissingStop(w *model.World, t *model.Target) []string {
+	if t.Generation == 0 || t.StoppedGeneration != t.Generation {
+		return nil
+	}
+	return slices.DeleteFunc(unconfirmedNodes(w, t), w.Online)
 }
 
 // unconfirmedNodes returns the nodes that may have missed a stop or a change of the access rules.
@@ -153,7 +161,7 @@ func Problems(w *model.World, t *model.Target) map[string]string {
 	out, path := unservedReasons(w, t), gatewayconf.Path(t)
 	for _, node := range unconfirmedNodes(w, t) {
 		if !w.Online(node) {
-			out[node] = "the satellite is offline; if it is still running, it may serve the target as before"
+			out[node] = "the satellite is offline; until it has reconnected, it may serve the target as before"
 		}
 	}
 	for r := range w.Resources.Under(t.Definition) {

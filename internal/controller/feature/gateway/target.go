@@ -103,7 +103,10 @@ func (p protocol) start(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) 
 }
 
 func (p protocol) stop(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	return p.changeStored(tx, r, func(t *model.Target) error { t.Stopped = true; return nil })
+	return p.changeStored(tx, r, func(t *model.Target) error {
+		t.Stopped, t.StoppedGeneration = true, t.Generation+1 // see Start
+		return nil
+	})
 }
 
 // remove marks a target for deletion; see FinishDelete.
