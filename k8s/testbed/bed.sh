@@ -80,7 +80,7 @@ start_host() { # NUMBER: sets up namespaces, network, cgroups and containerd
     inns 1 ip link set "n$n" master eth0 up
     inns "$n" sh -c "ip addr add 10.77.0.$n/24 dev eth0; ip link set eth0 up; ip route add default via 10.77.0.1"
   fi
-  for f in /var/lib/cni /var/log/containers /run/containerd; do mkdir -p $f; inns "$n" mount -t tmpfs "bed-n$n" $f; done
+  for f in /var/lib/cni /var/log/containers /run/containerd /run/netns; do mkdir -p $f; inns "$n" mount -t tmpfs "bed-n$n" $f; done
   mkdir -p /var/lib/kubelet; inns "$n" sh -c "mount --bind '$d/kubelet' /var/lib/kubelet; mount --make-private /var/lib/kubelet; mount --make-shared /var/lib/kubelet"
   # Holdfast's state on a node is private to that node and survives power failures.
   for f in holdfast linstor.d linstor-pools drbd; do mkdir -p "/var/lib/$f" "$d/lib/$f"; inns "$n" mount --bind "$d/lib/$f" "/var/lib/$f"; done
