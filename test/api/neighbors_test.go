@@ -56,6 +56,11 @@ func TestLiveMigrationDoesNotSurviveTheTrash(t *testing.T) {
 		if err != nil || c.World().LiveMigration("data") == nil {
 			t.Fatal("no migration is under way:", err)
 		}
+		rcs := c.Must("PUT", data, v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{"DrbdOptions/Net/allow-two-primaries": "no"}})
+		if rcs[2].Cause != "a live migration overrides allow-two-primaries" {
+			t.Errorf("the response does not mention the migration: %+v", rcs)
+		}
 		c.Must("DELETE", data, nil)
 		c.Must("POST", "/v1/trash/data/restore", nil)
 		if c.World().LiveMigration("data") != nil {

@@ -158,6 +158,7 @@ func modify(tx *model.Tx, r *route.Request, in *v1.ResourceDefinitionModify) ([]
 	// Clients expect the result of the modification in the second entry.
 	out := append(msgs, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
 	out = append(out, netoptions.TLSOverrideWarnings(tx.World, in.OverrideProps, "", d.Name)...)
+	out = append(out, netoptions.MigrationWarnings(tx.World, in.OverrideProps, d.Name)...)
 	if in.ReplicaCount != nil {
 		placed, err := redundancy.SetCount(tx, &r.Placements, d.Name, int(*in.ReplicaCount))
 		if err != nil {
