@@ -124,7 +124,7 @@ holdfast storage-pool create lvmthin $HOSTNAME data vg/pool`)
 	token := lastLine(g.run(ctx, target, "from-primary"))
 	// Without a terminal, the command cannot prompt for the token.
 	warning := mustShell(ctx, t, source,
-		strings.Replace(g.script("remote create linstor"), "--token", "--token "+token, 1))
+		"exec 2>&1\n"+strings.Replace(g.script("remote create linstor"), "--token", "--token "+token, 1))
 	mustShell(ctx, t, source,
 		strings.Replace(g.script("FINGERPRINT"), "--fingerprint FINGERPRINT", confirmation.FindString(warning), 1))
 	g.run(ctx, source, "ship dr")
