@@ -274,6 +274,19 @@ func TestWithoutQuorumTheTargetDoesNotContinueBesideASilentSource(t *testing.T) 
 	})
 }
 
+func TestWithoutQuorumASourceThatHasForgottenItsRankKeepsItsRole(t *testing.T) {
+	runMigrations(t, func(m migration) {
+		m.Must("PUT", dataPath, v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
+		m.Node(source).Stop()
+		m.Node(source).Start(m.Logger())
+		time.Sleep(time.Minute)
+		m.PowerOff(target)
+		time.Sleep(time.Minute)
+		m.expectWrite(source, simhost.ErrSuspended)
+	})
+}
+
 func TestWithoutQuorumTheTargetCanReopenAfterTheSourceHasFailed(t *testing.T) {
 	for _, hasController := range []bool{true, false} {
 		t.Run(fmt.Sprint("controller ", hasController), func(t *testing.T) {

@@ -16,6 +16,9 @@ import (
 type PrimaryHistory struct {
 	// IsFirst reports that the node has been the only Primary at some time since its promotion.
 	IsFirst bool
+	// IsSecond reports that the node was promoted beside another Primary, and has not been the only one since. After
+	// a restart, neither is set.
+	IsSecond bool
 	// SuspendedFor is how long I/O has been suspended for fencing.
 	SuspendedFor time.Duration
 	// IsStartKnown reports that the suspension has not begun before the first scan.
@@ -26,6 +29,8 @@ type PrimaryHistory struct {
 // primaryRecord is the state from which a PrimaryHistory is derived.
 type primaryRecord struct {
 	isFirst bool
+	// isSecond is also set on a Secondary that would be the second Primary.
+	isSecond bool
 	// peers lists the node IDs of the peers that were Primary when they were last connected.
 	peers          []int
 	suspendedSince time.Time
@@ -43,6 +48,7 @@ func (old primaryRecord) next(s State, now time.Time) (r primaryRecord) {
 	}
 	isAlone := len(r.peers) == 0 && !s.Suspended.Fencing
 	r.isFirst = s.Role == drbd.RolePrimary && (old.isFirst || isAlone)
+	r.isSecond = !isAlone && (old.isSecond || s.Role != drbd.RolePrimary)
 	r.hasSeenNoSuspension = old.hasSeenNoSuspension || !s.Suspended.Fencing
 	if s.Suspended.Fencing {
 		r.suspendedSince = cmp.Or(old.suspendedSince, now)
@@ -93,7 +99,7 @@ func (l *Layer) primaryHistory(resource string) PrimaryHistory {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.primaries[resource]
-	h := PrimaryHistory{IsFirst: r.isFirst, IsStartKnown: r.hasSeenNoSuspension, Rival: r.rival}
+	h := PrimaryHistory{IsFirst: r.isFirst, IsSecond: r.isSecond, IsStartKnown: r.hasSeenNoSuspension, Rival: r.rival}
 	if !r.suspendedSince.IsZero() {
 		h.SuspendedFor = time.Since(r.suspendedSince)
 	}

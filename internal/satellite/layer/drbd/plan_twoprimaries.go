@@ -103,7 +103,7 @@ func (p *planner) endSeparation() error {
 		p.resumeIO("continue without the other Primary")
 	case history.SuspendedFor < arbitrationDelays*delay:
 		p.out.rescanWithin(rivalPollInterval)
-	case !history.IsFirst && !r.hasExclusiveQuorum():
+	case history.IsSecond && !r.hasExclusiveQuorum():
 		p.giveUpRole()
 		p.resumeIO("end the suspension, because nothing can tell whether the other Primary has failed")
 	}
