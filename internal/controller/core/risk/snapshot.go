@@ -25,6 +25,17 @@ func soleSnapshot(w *model.World, d *model.Definition) (s *model.SnapshotDefinit
 	return s, nodes[0]
 }
 
+// SoleSnapshots returns, by node, the resources whose data is a snapshot on only that node.
+func SoleSnapshots(w *model.World) map[string][]string {
+	out := map[string][]string{}
+	for d := range w.Definitions.All {
+		if s, node := soleSnapshot(w, d); s != nil && d.Deleting == nil {
+			out[node] = append(out[node], d.Name)
+		}
+	}
+	return out
+}
+
 // completeNodes returns the nodes on which a snapshot can be restored.
 func completeNodes(s *model.SnapshotDefinition) (nodes []string) {
 	for _, part := range s.Nodes {

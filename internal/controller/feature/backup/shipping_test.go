@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -277,6 +278,9 @@ func TestSecondSiteReportsThatItDependsOnOneNode(t *testing.T) {
 		report := cluster.Get[v1.FailureReport](dst, "/v1/explain/failure?nodes="+s.Nodes[0].Node)
 		if len(report.Resources) != 1 || report.Resources[0].Outcome != v1.FailureNoData {
 			t.Errorf("the failure of the receiving node is predicted as %+v", report)
+		}
+		if got := risk.SoleSnapshots(dst.World())[s.Nodes[0].Node]; len(got) != 1 {
+			t.Errorf("the web UI would list %v", got)
 		}
 	})
 }

@@ -15,8 +15,21 @@ type FailureImpact struct {
 	NoData, NoQuorum, LastReplica, InUse []string
 }
 
-// impactOfFailure returns the consequences if a node failed now. layouts is a cache by resource name.
-func impactOfFailure(w *model.World, node string, layouts map[string]risk.Layout) (out FailureImpact) {
+// failurePredictor shares its findings between the nodes of one page.
+type failurePredictor struct {
+	w *model.World
+	// layouts is a cache by resource name, and soleSnapshots is keyed by node.
+	layouts       map[string]risk.Layout
+	soleSnapshots map[string][]string
+}
+
+func newFailurePredictor(w *model.World) failurePredictor {
+	return failurePredictor{w, map[string]risk.Layout{}, risk.SoleSnapshots(w)}
+}
+
+// impact returns the consequences if a node failed now.
+func (p failurePredictor) impact(node string) FailureImpact {
+	w, layouts, out := p.w, p.layouts, FailureImpact{NoData: slices.Clone(p.soleSnapshots[node])}
 	fails := func(other string) bool { return other == node }
 	for r := range w.ResourcesOn(node) {
 		d, ok := w.Definitions.Get(r.Definition)

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/storagepool"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -90,10 +89,10 @@ func BuildNodes(f Facts, filter Filter) Nodes {
 	out.Found = len(all)
 	first, last := out.Pages.paginate(filter, len(all))
 	out.Rows = all[first:last]
-	layouts := map[string]risk.Layout{}
+	predictor := newFailurePredictor(f.World)
 	for i := range out.Rows {
 		out.Rows[i].Pools = poolsOn(f.World, out.Rows[i].Name)
-		out.Rows[i].Risk = riskLabel(impactOfFailure(f.World, out.Rows[i].Name, layouts))
+		out.Rows[i].Risk = riskLabel(predictor.impact(out.Rows[i].Name))
 	}
 	return out
 }
@@ -259,7 +258,7 @@ func BuildNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 		}
 	}
 	out.EvictionTime, _ = replica.EvictionTime(w, n)
-	out.Failure = impactOfFailure(w, n.Name, map[string]risk.Layout{})
+	out.Failure = newFailurePredictor(w).impact(n.Name)
 	out.Outcome = failureOutcome(out.Failure, out.Replicas, out.OfflineReason != "")
 	out.Settings = visibleSettings(prop.Node, n.Props)
 	out.addVolumes(f)
@@ -296,7 +295,7 @@ func failureOutcome(x FailureImpact, replicas int, offline bool) Label {
 		until = "."
 	}
 	switch {
-	case replicas == 0:
+	case replicas == 0 && len(x.NoData) == 0:
 		return Label{ToneHealthy, "good", "This node stores no data."}
 	case len(x.NoData) > 0:
 		return Label{ToneAttention, "attention", FormatCount(len(x.NoData), "volume") + " would be unavailable" + until}
