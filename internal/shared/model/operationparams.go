@@ -36,7 +36,11 @@ type BatchParams struct {
 }
 
 // GatewayParams identifies a target, and the state that the operation waits for.
-type GatewayParams struct{ Kind, ID, Goal string }
+type GatewayParams struct {
+	Kind, ID, Goal string
+	// IsStop distinguishes a request to stop the target from another change to a stopped target.
+	IsStop bool `json:",omitempty"`
+}
 
 // MaintenanceParams belongs to the start or the end of a node's maintenance.
 type MaintenanceParams struct {

@@ -54,6 +54,8 @@ type Target struct {
 	Generation int `json:",omitempty"`
 	// ModifiedGeneration is the Generation of the last change to the addresses or the access rules.
 	ModifiedGeneration int `json:",omitempty"`
+	// IsStopConfirmed is set once all nodes have stopped the target, until it is started again.
+	IsStopConfirmed bool `json:",omitempty"`
 	// StoppedGeneration is the Generation of the last request to stop the target.
 	StoppedGeneration int `json:",omitempty"`
 }

@@ -108,6 +108,20 @@ func TestRestartedSatelliteDoesNotServeAStoppedTarget(t *testing.T) {
 	})
 }
 
+func TestRepeatedStopNeedsNoNodeThatKnowsOfTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		offline := c.idleNode(c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary)
+		c.mustCallGateway("POST", nvmePath+"/stop", "")
+		c.Node(offline).Stop()
+		time.Sleep(time.Minute)
+		c.mustCallGateway("POST", nvmePath+"/stop", "")
+		c.mustCallGateway("POST", nvmePath+"/start", "")
+		c.expectTargetRejected("POST", nvmePath+"/stop", "", "could serve it again")
+	})
+}
+
 func TestStopSucceedsOnceTheOfflineNodeIsExcluded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)

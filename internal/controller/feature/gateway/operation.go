@@ -62,7 +62,8 @@ func Start(tx *model.Tx, t *model.Target) string {
 	}
 	op := model.Operation{ID: tx.NewUUID(), Kind: kindName, Resources: []string{t.Definition},
 		Subject: string(t.Kind) + " " + t.ID,
-		Params:  model.OperationParams{Gateway: model.GatewayParams{Kind: string(t.Kind), ID: t.ID, Goal: goal(t)}},
+		Params: model.OperationParams{Gateway: model.GatewayParams{Kind: string(t.Kind), ID: t.ID, Goal: goal(t),
+			IsStop: t.StoppedGeneration == next.Generation}},
 		// The request reports a failure, and the alert "service" covers a target that is not served.
 		Background: true, NoAlert: true}
 	operation.Start(tx, op)
@@ -91,15 +92,28 @@ func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Du
 	case !exists && op.Params.Gateway.Goal != goalDeleted:
 		supersede(tx, op) // for example, the target was reverted to an external file
 		return 0, nil
-	case !exists || IsSettled(tx.World, t):
+	case op.Params.Gateway.IsStop && len(nodesMissingStop(tx.World, t)) > 0 && IsStopped(tx.World, t):
+		return 0, missedStopError(t, nodesMissingStop(tx.World, t))
+	case !exists:
+		operation.End(tx, op.ID, nil)
+		return 0, nil
+	case IsSettled(tx.World, t):
+		recordStop(tx, t)
 		operation.End(tx, op.ID, nil)
 		return 0, nil
 	case t.ShouldRun() && isRejectedByAll(tx.World, t):
 		return 0, StateError(tx.World, t, "no node can serve it")
-	case len(nodesMissingStop(tx.World, t)) > 0 && IsStopped(tx.World, t):
-		return 0, missedStopError(t, nodesMissingStop(tx.World, t))
 	}
 	return 0, nil
+}
+
+// recordStop stores that all nodes have stopped a target, because their reports end with their connections.
+func recordStop(tx *model.Tx, t *model.Target) {
+	if t.Stopped && !t.IsStopConfirmed && len(unconfirmedNodes(tx.World, t)) == 0 {
+		next := *t
+		next.IsStopConfirmed = true
+		tx.PutTarget(&next)
+	}
 }
 
 func missedStopError(t *model.Target, nodes []string) error {

@@ -92,7 +92,7 @@ func IsSettled(w *model.World, t *model.Target) bool {
 	case t.Deleting != nil, isJustModified(t) && len(unconfirmedNodes(w, t)) > 0:
 		return false
 	case t.Stopped:
-		return IsStopped(w, t) && len(nodesMissingStop(w, t)) == 0
+		return IsStopped(w, t)
 	}
 	// The file systems of an NFS target grow only after its volumes.
 	isGrowing := t.Kind == model.TargetNFS && ExportedKiB(w, t) == 0
@@ -114,17 +114,14 @@ func isJustModified(t *model.Target) bool {
 	return t.Generation > 0 && t.ModifiedGeneration == t.Generation
 }
 
-// nodesMissingStop returns the offline nodes that have missed the last request, if that was to stop a target.
+// nodesMissingStop returns the offline nodes that have missed the stop of a target.
 func nodesMissingStop(w *model.World, t *model.Target) []string {
-	if t.Generation == 0 || t.StoppedGeneration != t.Generation {
-		return nil
-	}
 	return slices.DeleteFunc(unconfirmedNodes(w, t), w.Online)
 }
 
 // unconfirmedNodes returns the nodes that may have missed a stop or a change of the access rules.
 func unconfirmedNodes(w *model.World, t *model.Target) []string {
-	if !t.Stopped && !isJustModified(t) {
+	if (!t.Stopped || t.IsStopConfirmed) && !isJustModified(t) {
 		return nil
 	}
 	return slices.DeleteFunc(candidates(w, t), func(node string) bool {

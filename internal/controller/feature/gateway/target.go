@@ -99,7 +99,10 @@ func (p protocol) changeStored(tx *model.Tx, r *route.Request, f func(*model.Tar
 }
 
 func (p protocol) start(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	return p.change(tx, r, func(t *model.Target) error { t.Stopped = false; return nil })
+	return p.change(tx, r, func(t *model.Target) error {
+		t.Stopped, t.IsStopConfirmed = false, false
+		return nil
+	})
 }
 
 func (p protocol) stop(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
