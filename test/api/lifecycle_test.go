@@ -69,6 +69,7 @@ func TestTruncate(t *testing.T) {
 			t.Fatalf("%d replicas are left", n)
 		}
 		c.ExpectAlerts()
+		c.ExpectRejected("POST", dataPath+"/resources/n1/make-available", nil, "a new disk would be empty")
 		if rows := cluster.Get[[]v1.Explanation](c, "/v1/explain/resources/data"); len(rows) == 0 {
 			t.Error("explain finds no problem in a resource without replicas")
 		}

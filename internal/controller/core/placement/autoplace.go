@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -188,8 +187,7 @@ func Adjust(
 	tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter,
 ) (messages []v1.ApiCallRc, complete bool) {
 	d, ok := tx.Definitions.Get(definition)
-	if ok && len(d.Volumes) == 0 && len(slices.Collect(tx.UserSnapshots(d.Name))) > 0 {
-		// Replicas would keep the snapshots from being restored into the resource.
+	if ok && replica.HasOnlySnapshots(tx.World, d) {
 		return []v1.ApiCallRc{{RetCode: v1.MaskInfo, ObjRefs: map[string]string{"RscDfn": d.Name},
 			Message: "Resource '" + d.Name + "' only holds snapshots, and gets no replicas."}}, true
 	}

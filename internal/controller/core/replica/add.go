@@ -52,7 +52,7 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(in.Node), "Node", in.Node)
 	}
-	if err := checkNode(n, d); err != nil {
+	if err := cmp.Or(checkNode(n, d), checkNotOnlySnapshots(tx.World, d)); err != nil {
 		return nil, err
 	}
 	if existing, ok := tx.Resources.Get(d.Name, n.Name); ok {

@@ -29,7 +29,7 @@ func Report(w *model.World, nodes []string) v1.FailureReport {
 	}
 	for d := range w.Definitions.All {
 		if s, node := soleSnapshot(w, d); s != nil && d.Deleting == nil && fails(node) {
-			t := ofSoleSnapshot(w, s, node)
+			t := ofSoleSnapshot(s, node)
 			out.Resources = append(out.Resources, v1.ResourceFailure{Name: d.Name, Tolerates: t.Level,
 				Outcome: t.Impact.Outcome, Cause: t.Impact.Cause})
 		}

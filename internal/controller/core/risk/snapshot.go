@@ -47,7 +47,7 @@ func completeNodes(s *model.SnapshotDefinition) (nodes []string) {
 }
 
 // ofSoleSnapshot returns the tolerance of a resource whose data is a snapshot on one node.
-func ofSoleSnapshot(w *model.World, s *model.SnapshotDefinition, node string) Tolerance {
-	return Tolerance{Level: v1.ToleratesNothing, Limit: describe.NodeName(node), IsStopped: !w.Online(node),
+func ofSoleSnapshot(s *model.SnapshotDefinition, node string) Tolerance {
+	return Tolerance{Level: v1.ToleratesNothing, Limit: describe.NodeName(node),
 		Impact: Impact{Outcome: v1.FailureNoData, Cause: "its newest snapshot, '" + s.Name + "', cannot be restored"}}
 }

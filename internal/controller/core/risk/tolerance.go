@@ -51,7 +51,7 @@ func (a *Assessor) requiredKeys(d *model.Definition) []string {
 // its data is a snapshot on one node.
 func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
 	if s, node := soleSnapshot(a.w, d); s != nil {
-		return ofSoleSnapshot(a.w, s, node), true
+		return ofSoleSnapshot(s, node), true
 	}
 	l := Of(a.w, d)
 	if l.disks == 0 && replica.EvictedLastDisk(a.w, d.Name) != nil {

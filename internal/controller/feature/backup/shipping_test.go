@@ -284,3 +284,21 @@ func TestSecondSiteReportsThatItDependsOnOneNode(t *testing.T) {
 		}
 	})
 }
+
+func TestSecondSiteGetsNoReplicasBeforeARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, dst := twoClusters(t)
+		defer src.Close()
+		defer dst.Close()
+		name := src.Must("POST", "/v1/remotes/far/backups/ship",
+			v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DownloadOnly: true})[0].ObjRefs["Snapshot"]
+		time.Sleep(time.Minute) // simulated time
+		const path = "/v1/resource-definitions/copy"
+		s, _ := dst.World().Snapshots.Get("copy", name)
+		node := s.Nodes[0].Node
+		dst.ExpectRejected("POST", path+"/resources/"+node+"/make-available", nil, "snapshot resource restore")
+		dst.ExpectRejected("POST", path+"/autoplace", v1.AutoPlaceRequest{}, "snapshot resource restore")
+		dst.Must("POST", path+"/snapshot-restore-resource/"+name, v1.SnapshotRestore{ToResource: "copy"})
+		dst.ExpectData("copy", "before", node)
+	})
+}

@@ -29,9 +29,6 @@ func Of(w *model.World, d *model.Definition) (newest *model.TrashEntry) {
 // CheckAttachable rejects a request for the data of a resource that has no diskful replica because the last was deleted
 // or lost. A new disk would be empty, and the client would take it for that data.
 func CheckAttachable(w *model.World, d *model.Definition, node string) error {
-	if d.Truncated {
-		return nil
-	}
 	f := apierror.New(v1.FailInvalidResourceState,
 		"Resource '%s' cannot be made available on node '%s'.", d.Name, node).
 		Ref("RscDfn", d.Name).Ref("Node", node)
@@ -50,7 +47,7 @@ func CheckAttachable(w *model.World, d *model.Definition, node string) error {
 // warnOfBlankDisk tells a user who gives an empty disk to a resource that its former data is in the trash.
 func warnOfBlankDisk(tx *model.Tx, resource string) {
 	d, ok := tx.Base().Definitions.Get(resource)
-	if !ok || d.DataLost == nil || d.Truncated {
+	if !ok || d.DataLost == nil {
 		return
 	}
 	isBlank := func(v model.Volume) bool { return !v.Created && v.From == nil }

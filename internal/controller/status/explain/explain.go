@@ -241,6 +241,10 @@ func explainReplicaCount(w *model.World, d *model.Definition) []v1.Explanation {
 	if want == 0 || d.Deleting != nil {
 		return nil
 	}
+	if replica.HasOnlySnapshots(w, d) {
+		return []v1.Explanation{{Object: describe.DefinitionName(d.Name), Observed: "only snapshots",
+			Correction: replica.RestoreAdvice(d)}}
+	}
 	have := 0
 	for r := range w.Resources.Under(d.Name) {
 		keepsDisk := r.Diskless == model.Diskful && !replica.IsRemovingDisk(r)
