@@ -63,7 +63,8 @@ func TestFormat1OfOperations(t *testing.T) {
 			Nodes: []string{"a", "b"}, Passphrases: map[int]string{1: "k"}, SizesKiB: map[int]int64{1: 8}}},
 		`"rollback","Args":{"snapshot":"a","safety":"b","transfer":"c"}`: {Rollback: RollbackParams{"a", "b", "c"}},
 		`"restore-all","Args":{"total":"3","done":"1","failed":" a"}`:    {Batch: BatchParams{3, 1, []string{"a"}}},
-		`"gateway","Args":{"kind":"a","id":"b","goal":"c"}`:              {Gateway: GatewayParams{"a", "b", "c"}},
+		`"gateway","Args":{"kind":"a","id":"b","goal":"c"}`: {Gateway: GatewayParams{
+			Kind: "a", ID: "b", Goal: "c"}},
 		`"maintenance-start","Args":{"force":"true","services":"a"}`: {
 			Maintenance: MaintenanceParams{Force: true, Services: []string{"a"}}},
 		`"maintenance-end","Args":{"after-restart":"true","ready-since":"2027-01-01T00:00:00Z"}`: {
