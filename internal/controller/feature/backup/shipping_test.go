@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -300,5 +301,16 @@ func TestSecondSiteGetsNoReplicasBeforeARestore(t *testing.T) {
 		dst.ExpectRejected("POST", path+"/autoplace", v1.AutoPlaceRequest{}, "snapshot resource restore")
 		dst.Must("POST", path+"/snapshot-restore-resource/"+name, v1.SnapshotRestore{ToResource: "copy"})
 		dst.ExpectData("copy", "before", node)
+
+		// After a failback, the trash has older data than the next shipment.
+		dst.Must("DELETE", path+"/resources", nil)
+		time.Sleep(time.Minute) // simulated time
+		name = src.Must("POST", "/v1/remotes/far/backups/ship",
+			v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DownloadOnly: true})[0].ObjRefs["Snapshot"]
+		time.Sleep(time.Minute) // simulated time
+		dst.ExpectRejected("POST", path+"/resources/"+node+"/make-available", nil, "data is in snapshot '"+name)
+		if rcs := dst.Must("POST", path+"/autoplace", v1.AutoPlaceRequest{}); !strings.Contains(fmt.Sprint(rcs), name) {
+			t.Errorf("no warning names the snapshot: %+v", rcs)
+		}
 	})
 }
