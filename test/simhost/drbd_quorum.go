@@ -40,17 +40,31 @@ func (v *drbdVol) hasQuorum() bool {
 		return true
 	}
 	n := v.countVotes()
+	if n.peerHasQuorum {
+		v.confirmedVoters = n.present
+		return true
+	}
+	isKeptByTiebreaker := func(required int) bool {
+		tied := n.voters > 0 && n.voters%2 == 0 && n.present == required-1
+		return tied && n.disklessPresent > n.diskless/2 && v.quorum
+	}
 	switch q := v.res.options["quorum"]; q {
 	case "all":
-		return n.peerHasQuorum || n.present == n.voters
+		return n.present == n.voters
 	case "majority":
-		tied := n.voters > 0 && n.voters%2 == 0 && n.present == n.voters/2
-		keptByTiebreaker := tied && n.disklessPresent > n.diskless/2 && v.quorum
-		return n.peerHasQuorum || n.present > n.voters/2 || keptByTiebreaker
+		return n.present > n.voters/2 || isKeptByTiebreaker(n.voters/2+1) || v.discountsAbsentDisks(n)
 	default:
 		required, err := strconv.Atoi(q)
-		return err == nil && (n.peerHasQuorum || n.present >= required)
+		return err == nil && (n.present >= required || isKeptByTiebreaker(required))
 	}
+}
+
+// discountsAbsentDisks reports whether a diskless Primary takes the disks that it reaches for all that count. DRBD
+// 9.3.3 does so if it still had quorum from them when the others left, and those are no majority. It overlooks that
+// they can have a tiebreaker.
+func (v *drbdVol) discountsAbsentDisks(n voteCount) bool {
+	isClient := v.md == nil && v.res.role() == rolePrimary
+	return isClient && v.quorum && n.present > 0 && n.present == v.confirmedVoters && 2*n.present >= n.voters
 }
 
 // voteCount holds the counts that determine quorum: the diskful nodes (voters) and the diskless nodes, and

@@ -101,6 +101,8 @@ type drbdVol struct {
 	dev     *Device
 	// settledView is the result of primaryView when the network last settled.
 	settledView string
+	// confirmedVoters is the number of disks that a diskless node reached when one of them last had quorum.
+	confirmedVoters int
 }
 
 // drbdLink is the connection to one peer.

@@ -210,6 +210,25 @@ func TestClientThatNoticesAPartitionFirstLosesQuorum(t *testing.T) {
 	})
 }
 
+func TestClientLosesQuorumWithOneOfTwoDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, _ := clustertest.WithThreeReplicas(t, 4)
+		c := zoneFixture{cl, t}
+		defer c.Close()
+		c.Must("PUT", "/v1/resource-definitions/data/resources/n1/toggle-disk/diskless", nil)
+		c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{{DRBDClient: true,
+			Resource: &v1.Resource{NodeName: "n4"}}})
+		c.HoldOpen("n4")
+		c.StopController()
+		for _, node := range []string{"n4", "n3"} {
+			c.Network.Cut(node, "n2")
+			c.Network.Cut(node, "n1")
+		}
+		time.Sleep(time.Second)
+		c.expectNoWrite("n4")
+	})
+}
+
 func TestReturnOfAClientThatHasMissedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cl, _ := clustertest.WithThreeReplicas(t, 4)

@@ -342,6 +342,7 @@ func (p *planner) renderConfig() error {
 		p.requireQuorum(&r)
 		records = append(records, awaitingRecord...)
 	}
+	pinDisklessQuorum(&r)
 	for _, v := range r.Volumes {
 		if p.ownsPause(v.Number) {
 			records = append(records, pauseRecord(v.Number)...)

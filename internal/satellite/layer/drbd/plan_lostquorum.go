@@ -38,3 +38,22 @@ func (p *planner) signalLostQuorum() error {
 	}
 	return nil
 }
+
+// pinDisklessQuorum replaces "majority" with the number of disks that it stands for, on a diskless node.
+//
+// With "majority", DRBD 9.3.3 stops counting the disks that were unreachable while a node still had quorum, unless they
+// are a majority (drbd_state.c, calc_quorum). A diskless node has quorum from its disk for a moment longer than that
+// disk has. It would then keep it for good with one of two disks, while the other has quorum with a tiebreaker.
+func pinDisklessQuorum(r *Resource) {
+	me, _ := r.localNode()
+	if !me.Diskless || !slices.ContainsFunc(r.Options, isMajorityQuorum) {
+		return
+	}
+	r.Options = withOption(r.Options, Option{Name: "quorum", Value: strconv.Itoa(r.diskCount()/2 + 1)})
+}
+
+func isMajorityQuorum(o Option) bool { return o.Name == "quorum" && o.Value == drbd.QuorumMajority }
+
+func (r *Resource) diskCount() int {
+	return len(slices.DeleteFunc(slices.Clone(r.Nodes), func(n Node) bool { return n.Diskless }))
+}

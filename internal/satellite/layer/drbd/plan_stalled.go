@@ -61,8 +61,7 @@ func (p *planner) mayHoldDecidingVote() bool {
 	links := p.o.State.Connections
 	isPrimary := func(n Node) bool { return links[n.NodeID].PeerRole == drbd.RolePrimary }
 	isMissing := func(n Node) bool { return links[n.NodeID].Connection != drbd.Connected }
-	isMajority := func(o Option) bool { return o.Name == "quorum" && o.Value == drbd.QuorumMajority }
-	return slices.ContainsFunc(p.w.Resource.Options, isMajority) &&
+	return slices.ContainsFunc(p.w.Resource.Options, isMajorityQuorum) &&
 		slices.ContainsFunc(p.w.Resource.peers(), isPrimary) && slices.ContainsFunc(p.diskfulPeers(), isMissing)
 }
 

@@ -136,7 +136,7 @@ func (h PrimaryHistory) outlastingIDs(limit time.Duration) (ids []int) {
 
 // hasExclusiveQuorum reports whether at most one partition can have quorum.
 func (r *Resource) hasExclusiveQuorum() bool {
-	disks := len(slices.DeleteFunc(slices.Clone(r.Nodes), func(n Node) bool { return n.Diskless }))
+	disks := r.diskCount()
 	return slices.ContainsFunc(r.Options, func(o Option) bool {
 		isMajority := o.Value == drbd.QuorumMajority || o.Value == "all" || 2*numberOr(o.Value, 0) > disks
 		return o.Name == "quorum" && isMajority
