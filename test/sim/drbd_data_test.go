@@ -269,7 +269,7 @@ func (m *machine) hasQuorumOption(resource, value string) bool {
 	}
 	// The satellite keeps the last resource file that DRBD has accepted in .backup.
 	accepted, _ := m.Machine.Observer().ReadFile(context.Background(), resDir+"/.backup/"+resource+".res")
-	return strings.Contains(string(accepted), "quorum "+value)
+	return strings.Contains(string(accepted), "quorum "+value+";")
 }
 
 // resourceFile returns the DRBD resource file of a resource on the host.

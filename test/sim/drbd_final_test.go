@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
@@ -25,12 +26,21 @@ func (m *machine) glob(pattern string) []string {
 }
 
 // wantedQuorum returns the option that implements majority quorum on the node of r. A diskless node does not know the
-// vote of an inactive disk, so it must take its quorum from a disk.
+// vote of an inactive disk, so it must take its quorum from a disk. Otherwise, it has the majority as a number.
 func wantedQuorum(w *model.World, r *model.Resource) string {
-	if r.Diskless != model.Diskful && len(membership.InactiveVoters(w, r.Definition)) > 0 {
+	switch {
+	case r.Diskless == model.Diskful:
+		return "majority"
+	case len(membership.InactiveVoters(w, r.Definition)) > 0:
 		return "32"
 	}
-	return "majority"
+	disks := 0
+	for o := range w.Resources.Under(r.Definition) {
+		if membership.IsInPeerConfig(o) && !membership.IsDisklessForPeer(r, o) {
+			disks++
+		}
+	}
+	return strconv.Itoa(disks/2 + 1)
 }
 
 // replicationWaitReason returns why the replication of a ready replica has not reached its final state, or ""

@@ -112,6 +112,22 @@ func TestVolumeAddedWithFailedDisk(t *testing.T) {
 	})
 }
 
+// A diskless node does not count a failed disk, so it takes the quorum of the new volume from the remaining one.
+func TestVolumeAddedWithFailedDiskAndDisklessPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDisklessReplica(t, "n3")
+		defer c.Close()
+		c.HoldOpen("n3")
+		c.Node("n1").DRBD.FailDisk("data", 0)
+		time.Sleep(time.Minute) // simulated time
+		c.Must("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{
+			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		if err := c.Node("n3").DRBD.WriteError("data"); err != nil {
+			t.Errorf("the old volume cannot be written: %v", err)
+		}
+	})
+}
+
 // TestAddVolumeRejectedWithIsolatedPrimary checks that no volume can be added while a diskless Primary is
 // connected to no diskful peer, whether or not its satellite is online. Adding the volume succeeds after the
 // node reconnects.
