@@ -250,6 +250,8 @@ type Resource struct {
 	EBSInitiator bool `json:",omitempty"`
 	// Surplus is set if a tiebreaker is being deleted because it is no longer needed, not by request.
 	Surplus bool `json:",omitempty"`
+	// HasLoweredCount is set if the request for the deletion has lowered Definition.ReplicaCount by one.
+	HasLoweredCount bool `json:",omitempty"`
 	// DeletionCount counts how often deletion was requested. A deletion can be canceled and requested again;
 	// the count keeps a report about the earlier deletion from being mistaken for a report about the current
 	// one.

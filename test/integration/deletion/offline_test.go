@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -74,6 +75,36 @@ func TestDeletionOfAReplicaFailsIfItIsOpenedWithoutItsSatellite(t *testing.T) {
 			settle()
 			c.HoldOpen("n1")
 			writeThroughAnInterruption(t, c, true)
+		})
+	}
+}
+
+func TestCanceledDeletionRestoresTheReplicaCount(t *testing.T) {
+	const definition = "/v1/resource-definitions/data"
+	for stated, want := range map[int32]int{0: 3, 2: 2} {
+		withData(t, 3, []string{"n1", "n2", "n3"}, func(t *testing.T, c *clustertest.Cluster) {
+			expectCount := func(want int) {
+				t.Helper()
+				d, _ := c.World().Definitions.Get("data")
+				if got := replica.DesiredCount(c.World(), d); got != want {
+					t.Fatalf("the replica count is %d, want %d", got, want)
+				}
+			}
+			expectCount(3)
+			c.Node("n1").Stop()
+			settle()
+			c.Call("DELETE", replicasOfData+"/n1?wait=1s", nil)
+			expectCount(2)
+			if stated > 0 {
+				c.Must("PUT", definition, v1.ResourceDefinitionModify{ReplicaCount: &stated})
+			}
+			c.HoldOpen("n1")
+			c.Node("n1").Start(c.Logger())
+			settle()
+			if r, ok := c.World().Resources.Get("data", "n1"); !ok || r.Deleting != nil {
+				t.Fatalf("the deletion was not canceled: %+v", r)
+			}
+			expectCount(want)
 		})
 	}
 }

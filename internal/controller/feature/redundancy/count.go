@@ -34,17 +34,56 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 	switch {
 	case placeCount > 0:
 		count = max(placeCount, min(has, old))
+		forgetLoweredCount(tx, d)
 	case old == 0:
 		return // nothing manages the number of disks
 	case has > had && has > old:
 		count = min(has, old+has-had)
 	case has < had && has < old && old > group:
 		count = max(has, old-(had-has), group)
+		recordLoweredCount(tx, d)
 	}
-	if count == old {
-		return
+	if count != old {
+		storeDesiredCount(tx, d, count)
 	}
-	if count == group {
+}
+
+// RestoreCount takes back the change of the replica count that the deletion of r has made. It is for a deletion that
+// is canceled without a request; r is the replica before that. Balancing would otherwise remove another disk.
+func RestoreCount(tx *model.Tx, r *model.Resource) {
+	if d, ok := tx.Definitions.Get(r.Definition); ok && r.HasLoweredCount {
+		storeDesiredCount(tx, d, min(replica.DesiredCount(tx.World, d)+1, maxReplicas))
+	}
+}
+
+// recordLoweredCount marks the replica whose deletion this transaction has requested.
+func recordLoweredCount(tx *model.Tx, d *model.Definition) {
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		old, existed := tx.Base().Resources.Get(d.Name, r.Node)
+		if existed && replica.WillBeDiskful(tx.Base(), old) && r.Deleting != nil {
+			setLoweredCount(tx, r, true)
+		}
+	}
+}
+
+// forgetLoweredCount keeps the cancellation of an earlier deletion from changing a count that a request has stated.
+func forgetLoweredCount(tx *model.Tx, d *model.Definition) {
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		if r.HasLoweredCount {
+			setLoweredCount(tx, r, false)
+		}
+	}
+}
+
+func setLoweredCount(tx *model.Tx, r *model.Resource, hasLowered bool) {
+	next := *r
+	next.HasLoweredCount = hasLowered
+	tx.PutResource(&next)
+}
+
+// storeDesiredCount stores a count, or lets the resource follow its group if that has the same.
+func storeDesiredCount(tx *model.Tx, d *model.Definition, count int) {
+	if count == replica.GroupCount(tx.World, d) {
 		count = 0
 	}
 	storeCount(tx, d, count)
@@ -100,6 +139,7 @@ func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]
 			Fix("Clone it with --layer-list drbd,storage.")
 	}
 	d = storeCount(tx, d, count)
+	forgetLoweredCount(tx, d)
 	defer warnAboutZones(tx, d)
 	want := replica.DesiredCount(tx.World, d)
 	if has := replica.EventualDiskfulCount(tx.World, d.Name); has > 0 && has < want {
