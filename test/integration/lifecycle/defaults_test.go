@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -28,5 +29,35 @@ func TestDefaultsReachTheNodes(t *testing.T) {
 				c.Must("POST", "/v1/controller/properties", in)
 			}
 		}
+	})
+}
+
+func TestOnlyADisklessPrimaryAndItsDisksWaitLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 4)
+		defer c.Close()
+		expect := func(node, option string, want int) {
+			t.Helper()
+			time.Sleep(time.Minute) // simulated time
+			if text := readResourceFile(t, c, node); strings.Count(text, option) != want {
+				t.Fatalf("%s does not have %q %d times:\n%s", node, option, want, text)
+			}
+		}
+		const replicas, longer = "/v1/resource-definitions/data/resources/", "ping-timeout 65;"
+		c.Must("PUT", replicas+"n1/toggle-disk/diskless", nil)
+		c.HoldOpen("n1")
+		expect("n1", longer, 0) // with one of two disks, it is the majority
+		c.Must("POST", replicas+"n4/make-available", v1.ResourceMakeAvailable{})
+		expect("n1", longer, 2)
+		expect("n2", longer, 1)
+		expect("n4", longer, 0)
+		c.Must("PUT", "/v1/resource-definitions/data",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Net/ping-int": "60"}})
+		expect("n1", "ping-timeout 300;", 2)
+		if err := c.Node("n1").Machine.Release(clustertest.DRBDDevice); err != nil {
+			t.Fatal(err)
+		}
+		expect("n1", "ping-timeout 300;", 0)
+		expect("n2", "ping-timeout 300;", 0)
 	})
 }

@@ -109,6 +109,44 @@ func zonePartition(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.takeOver(ctx, t, l.Node(2), "vol", sum)
 }
 
+// writeInCutOffZone writes on a client just after its zone was cut off. The majority will go on without these writes,
+// so none may be acknowledged. Whether the client or its disk notices first is a matter of chance for each resource.
+// The zone still receives packets, which is the harder case: it also sees the majority close the connections.
+func writeInCutOffZone(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, client := bringUpZones(ctx, t, l), l.Node(4)
+	sums := map[string]string{}
+	var writes strings.Builder
+	for i := range 8 {
+		name := fmt.Sprint("vol", i)
+		c.createZonal(ctx, t, name, "n2", "n3")
+		c.runCLI(ctx, t, "resource", "make-available", "n4", name)
+		sums[name] = c.writeAndHold(ctx, t, client, name)
+		fmt.Fprintf(&writes, "(dd if=/dev/zero of=%s bs=4k count=1 oflag=direct && echo %s >>/run/acknowledged) "+
+			"&>/dev/null &\n", c.device(ctx, t, client, name), name)
+	}
+	c.awaitOutput(ctx, t, "any one zone (8 resources)", "status")
+	// The disk is cut off last, which favors the client.
+	const cutOff = "for a in %s %s; do ip route add blackhole $a; done"
+	for _, n := range []*vm.Node{client, l.Node(3)} {
+		mustShell(ctx, t, n, fmt.Sprintf(cutOff, l.Node(1).Addr(vm.NetA), l.Node(2).Addr(vm.NetA)))
+	}
+	mustShell(ctx, t, client, ": >/run/acknowledged\n"+writes.String())
+	c.await(ctx, t, "the client to give up the other zones and its quorum", func() (bool, string) {
+		out, _ := client.Shell(ctx, "drbdsetup events2 --now")
+		return strings.Count(out, "quorum:no") >= len(sums) && !strings.Contains(out, "n2 connection:Connected"), out
+	})
+	if acknowledged := strings.Fields(mustShell(ctx, t, client, "cat /run/acknowledged")); len(acknowledged) > 0 {
+		const log = "dmesg | sed -n '/PingAck/,$p'"
+		t.Fatalf("writes to %v were acknowledged in the minority\nclient:\n%s\ndisk:\n%s", acknowledged,
+			mustShell(ctx, t, client, log), mustShell(ctx, t, l.Node(3), log))
+	}
+	l.Node(3).PowerOff()
+	client.PowerOff()
+	for name, sum := range sums {
+		c.takeOver(ctx, t, l.Node(2), name, sum)
+	}
+}
+
 func bringUpZones(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUp(ctx, t, l)
@@ -238,6 +276,7 @@ func zoneScenarios(drbd []string) []Scenario {
 	return []Scenario{
 		{Name: "failures/zone", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneFailure},
 		{Name: "failures/zone-partition", Nodes: 4, Modules: drbd, Binaries: true, Run: zonePartition},
+		{Name: "failures/write-in-cut-off-zone", Nodes: 4, Modules: drbd, Binaries: true, Run: writeInCutOffZone},
 		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
 		{Name: "failures/resync-under-client", Modules: drbd, Binaries: true, Run: resyncUnderClient},
 		{Name: "failures/resync-by-hand", Modules: drbd, Binaries: true, Run: resyncByHand},

@@ -331,6 +331,7 @@ func (p *planner) renderConfig() error {
 	p.dropInvalidResyncAfter(&r)
 	p.keepEstablishedPaths(&r)
 	p.fenceSecondPrimary(&r)
+	p.outlastDisks(&r)
 	p.keepPeersIsolated(&r)
 	p.bypassMissingProxy(&r)
 	records := p.applyTLSModes(&r)

@@ -60,16 +60,22 @@ func (p *planner) fenceSecondPrimary(r *Resource) {
 }
 
 // separationDelay returns the time after which every node has noticed which of its connections are lost. Until then,
-// a node may show a quorum that it no longer has. DRBD pings after at most two idle intervals.
+// a node may show a quorum that it no longer has.
 func (r *Resource) separationDelay() time.Duration {
 	delay := minSeparationDelay
 	for _, n := range r.linkedPeers() {
-		net := r.effectiveNet(n)
-		interval := time.Duration(numberOr(net["ping-int"], 10)) * time.Second
-		timeout := time.Duration(numberOr(net["ping-timeout"], 5)) * time.Second / 10
-		delay = max(delay, 2*interval+timeout)
+		delay = max(delay, detectionTime(r.effectiveNet(n)))
+	}
+	if r.canStrandDisklessPrimary() {
+		delay = max(delay, 2*disklessPingInterval+r.disklessPingTimeout())
 	}
 	return delay
+}
+
+// detectionTime returns how long a lost connection can go unnoticed. DRBD pings after at most two idle intervals.
+func detectionTime(net drbd.NetOptions) time.Duration {
+	interval := time.Duration(numberOr(net["ping-int"], 10)) * time.Second
+	return 2*interval + time.Duration(numberOr(net["ping-timeout"], 5))*pingTimeoutUnit
 }
 
 func numberOr(text string, fallback int) int {
