@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -111,7 +110,6 @@ func advanceReplicaStop(tx *model.Tx, definition string) {
 func undeleted(r *model.Resource) *model.Resource {
 	next := *r
 	next.Deleting, next.Stopping, next.Surplus, next.Trash = nil, false, false, ""
-	next.HasLoweredCount = false
 	if !r.Stopping {
 		next.Volumes = slices.Clone(r.Volumes)
 		for i := range next.Volumes {
@@ -125,7 +123,6 @@ func undeleted(r *model.Resource) *model.Resource {
 func keepReplicas(tx *model.Tx, kept []*model.Resource, openOn string) {
 	for _, r := range kept {
 		tx.PutResource(undeleted(r))
-		redundancy.RestoreCount(tx, r)
 	}
 	d, _ := tx.Definitions.Get(kept[0].Definition)
 	next := *d
@@ -264,5 +261,4 @@ func keepReplica(tx *model.Tx, d *model.Definition, r *model.Resource) {
 		kept.Diskless = model.DRBDDiskless
 	}
 	tx.PutResource(kept)
-	redundancy.RestoreCount(tx, r)
 }

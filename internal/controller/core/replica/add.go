@@ -229,7 +229,7 @@ func withDeletionCanceled(
 			Ref("RscDfn", d.Name).Ref("Node", n.Name)
 	}
 	next := *old
-	next.Deleting, next.Surplus, next.Trash, next.HasLoweredCount = nil, false, "", false
+	next.Deleting, next.Surplus, next.Trash = nil, false, ""
 	// The satellite may already have destroyed the volumes, so allow it to create them again.
 	next.Volumes = slices.Clone(old.Volumes)
 	in := Spec{Diskless: old.Diskless, Props: old.Props}

@@ -108,6 +108,25 @@ func TestRestartedSatelliteDoesNotServeAStoppedTarget(t *testing.T) {
 	})
 }
 
+func TestTargetIsNotShownAsStoppedWhileAnOfflineNodeServesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		active := c.mustCallGateway("POST", "nvme-of", nvmeBody).Status.Primary
+		c.Node(active).Stop()
+		time.Sleep(time.Minute)
+		c.callGateway("POST", nvmePath+"/stop", "")
+		if s := c.mustCallGateway("GET", nvmePath, "").Status; s.Service != "Started" || s.Primary != active {
+			t.Errorf("status = %+v, although %s has missed the stop", s, active)
+		}
+		c.Node(active).Start(slog.New(slog.DiscardHandler))
+		time.Sleep(time.Minute)
+		if s := c.mustCallGateway("GET", nvmePath, "").Status; s.Service != "Stopped" {
+			t.Errorf("status = %+v after %s has returned", s, active)
+		}
+	})
+}
+
 func TestRepeatedStopNeedsNoNodeThatKnowsOfTheFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)

@@ -66,7 +66,8 @@ func renderStatus(w *model.World, t *model.Target) *v1.GatewayStatus {
 	for r := range w.Resources.Under(t.Definition) {
 		out.Nodes = append(out.Nodes, r.Node)
 	}
-	if out.Primary != "" && t.ShouldRun() {
+	// An offline node that has the resource open knows nothing of a stop.
+	if out.Primary != "" && (t.ShouldRun() || !w.Online(out.Primary)) {
 		out.Service = "Started"
 	}
 	bySeverity := []string{stateOK, stateUnknown, stateDegraded, stateBad}

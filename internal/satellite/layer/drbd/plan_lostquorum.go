@@ -4,61 +4,10 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
-
-const (
-	pingTimeoutUnit = 100 * time.Millisecond
-	// maxPingTimeout is the highest value that DRBD accepts.
-	maxPingTimeout = 30 * time.Second
-	// quorumNoticeMargin is the time that a disk gets to tell a diskless Primary that it has lost quorum.
-	quorumNoticeMargin = time.Second
-	// disklessPingInterval adds as little as possible to the pause that the longer timeout causes.
-	disklessPingInterval = time.Second
-)
-
-// outlastDisks makes the connections between a diskless Primary and its disks the last to fail in a partition.
-//
-// A diskless node has quorum while one of its disks has. If both are cut off together, and the Primary noticed it
-// first, it would acknowledge writes that only this disk has, and the majority would go on without them. A write waits
-// for every connected disk, so a longer ping timeout keeps it pending until the disk has reported the loss of quorum.
-// Both ends need it: if packets still pass in one direction, the Primary sees a disk close the connection.
-// Other roles keep the short timeout, because it delays every failover.
-func (p *planner) outlastDisks(r *Resource) {
-	s, me := p.o.State, p.localNode()
-	if s == nil || !r.canStrandDisklessPrimary() {
-		return
-	}
-	timeout := Option{Name: "ping-timeout", Value: strconv.Itoa(int(r.disklessPingTimeout() / pingTimeoutUnit))}
-	interval := Option{Name: "ping-int", Value: strconv.Itoa(int(disklessPingInterval / time.Second))}
-	for _, n := range r.peers() {
-		isToDisk := me.Diskless && s.Role == drbd.RolePrimary && !n.Diskless
-		isFromDisk := n.Diskless && s.Connections[n.NodeID].PeerRole == drbd.RolePrimary && !me.Diskless
-		if isToDisk || isFromDisk {
-			c := r.connection(r.Local, n.Name)
-			c.Net = withOption(withOption(c.Net, timeout), interval)
-			r.Connections = withConnection(r.Connections, c)
-		}
-	}
-}
-
-// canStrandDisklessPrimary reports whether two other nodes can have quorum while a diskless node reaches a disk.
-func (r *Resource) canStrandDisklessPrimary() bool {
-	disks := r.diskCount()
-	return r.hasExclusiveQuorum() && disks >= 2 && len(r.Nodes) > max(disks, 3)
-}
-
-// disklessPingTimeout returns the time within which a disk notices a partition and reports it. A satellite does not
-// know the options of connections between other nodes, so it assumes that they are no slower than its own.
-func (r *Resource) disklessPingTimeout() (limit time.Duration) {
-	for _, n := range r.Nodes { // the local node stands for the options of the resource
-		limit = max(limit, detectionTime(r.effectiveNet(n))+quorumNoticeMargin)
-	}
-	return min(limit, maxPingTimeout)
-}
 
 // signalLostQuorum keeps a diskless Primary from writing to a disk that has lost quorum.
 //
