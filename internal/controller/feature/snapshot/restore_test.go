@@ -183,3 +183,20 @@ func TestSnapshotKeptDuringRestore(t *testing.T) {
 		c.ExpectData("copy", "before", "n1", "n2", "n3")
 	})
 }
+
+func TestRestoreNamesTheDisklessReplicaThatBlocksIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		const aa = "/v1/resource-definitions/aa"
+		c.Must("POST", aa+"/snapshots", v1.Snapshot{Name: "s1"})
+		c.Must("DELETE", aa+"/resources", nil)
+		c.Call("POST", aa+"/resources/n3?wait=1s",
+			v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}})
+		restore := v1.SnapshotRestore{ToResource: "aa"}
+		c.ExpectRejected("POST", aa+"/snapshot-restore-resource/s1", restore, "resource delete n3 aa")
+		c.Must("DELETE", aa+"/resources/n3", nil)
+		c.Must("POST", aa+"/snapshot-restore-resource/s1", restore)
+		c.ExpectData("aa", "before", "n1", "n2")
+	})
+}

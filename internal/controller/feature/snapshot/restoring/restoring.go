@@ -100,14 +100,23 @@ func checkEmpty(w *model.World, d *model.Definition) error {
 			Because("its deletion has started and cannot be canceled").
 			Fix("Restore into another resource definition.").Ref("RscDfn", d.Name)
 	}
-	for r := range w.Resources.Under(d.Name) {
-		return apierror.New(v1.FailExistsResource, "The snapshot cannot be restored into resource '%s'.", d.Name).
-			Because("the resource already exists on node '%s' and has its own data", r.Node).
-			Fix("Restore into a new resource definition. To revert the resource to one of its own snapshots, "+
-				"use 'snapshot rollback'.").
-			Ref("RscDfn", d.Name).Ref("Node", r.Node)
+	existing := slices.Collect(w.Resources.Under(d.Name))
+	if len(existing) == 0 {
+		return nil
 	}
-	return nil
+	refusal := apierror.New(v1.FailExistsResource, "The snapshot cannot be restored into resource '%s'.", d.Name).
+		Ref("RscDfn", d.Name)
+	for _, r := range existing {
+		if r.Diskless == model.Diskful {
+			return refusal.Because("the resource already exists on node '%s' and has its own data", r.Node).
+				Fix("Restore into a new resource definition. To revert the resource to one of its own snapshots, "+
+					"use 'snapshot rollback'.").Ref("Node", r.Node)
+		}
+	}
+	node := existing[0].Node
+	return refusal.Because("it has a diskless replica on node '%s'", node).
+		Fix("Run 'resource delete %s %s' first, or restore into a new resource definition.", node, d.Name).
+		Ref("Node", node)
 }
 
 // CheckVolumes rejects volume definitions that cannot hold the data of the snapshot.
