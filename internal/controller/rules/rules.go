@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
@@ -45,6 +46,7 @@ func All() []engine.Rule {
 		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
 		forEach("record the names of NVMe initiators", touchedDefinitions, recordHostNQNs),
 		forEach("stop devices before their deletion", touchedOrOnChangedNode, stopBeforeDeletion),
+		forEach("restore the replica count", touchedLiveDefinitions, redundancy.RestoreCount),
 		forEach("export kept volumes again", touchedDefinitions, gateway.RestoreExports),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),

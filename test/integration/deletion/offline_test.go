@@ -109,6 +109,18 @@ func TestCanceledDeletionRestoresTheReplicaCount(t *testing.T) {
 	}
 }
 
+func TestReplicaThatBecomesTheTiebreakerDoesNotRestoreTheCount(t *testing.T) {
+	withData(t, 3, []string{"n1", "n2", "n3"}, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("DELETE", replicasOfData+"/n1", nil)
+		settle()
+		d, _ := c.World().Definitions.Get("data")
+		r, _ := c.World().Resources.Get("data", "n1")
+		if count := replica.DesiredCount(c.World(), d); count != 2 || r == nil || r.HasLoweredCount {
+			t.Errorf("the replica count is %d, and the tiebreaker is %+v", count, r)
+		}
+	})
+}
+
 func TestExcludedReplicaThatReturnsInUseIsKept(t *testing.T) {
 	withData(t, 2, []string{"n1", "n2"}, func(t *testing.T, c *clustertest.Cluster) {
 		c.Node("n1").Stop()

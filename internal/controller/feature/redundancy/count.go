@@ -48,11 +48,20 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 	}
 }
 
-// RestoreCount takes back the change of the replica count that the deletion of r has made. It is for a deletion that
-// is canceled without a request; r is the replica before that. Balancing would otherwise remove another disk.
-func RestoreCount(tx *model.Tx, r *model.Resource) {
-	if d, ok := tx.Definitions.Get(r.Definition); ok && r.HasLoweredCount {
-		storeDesiredCount(tx, d, min(replica.DesiredCount(tx.World, d)+1, maxReplicas))
+// RestoreCount takes back the change of the replica count that a deletion has made, if the disk is kept after all,
+// whatever has canceled the deletion. Balancing would otherwise remove another disk.
+func RestoreCount(tx *model.Tx, d *model.Definition) {
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		if !r.HasLoweredCount || r.Deleting != nil {
+			continue
+		}
+		setLoweredCount(tx, r, false)
+		current, _ := tx.Definitions.Get(d.Name)
+		count := replica.DesiredCount(tx.World, current)
+		// The replica may have become the tiebreaker, or a request may have raised the count already.
+		if replica.WillBeDiskful(tx.World, r) && replica.EventualDiskfulCount(tx.World, d.Name) > count {
+			storeDesiredCount(tx, current, count+1)
+		}
 	}
 }
 
