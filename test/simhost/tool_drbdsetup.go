@@ -13,7 +13,8 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 		"timestamps",
 		"full", "force",
 		"discard-my-data", "clear-bitmap", "force-resync", "assume-clean", "size:", "diskless",
-		"on-no-data-accessible:", "on-no-quorum:", "start:", "stop:", "reset-bitmap:", "sync-from-peer-node-id:")
+		"on-no-data-accessible:", "on-no-quorum:", "start:", "stop:", "reset-bitmap:", "sync-from-peer-node-id:",
+		"ping-int:", "ping-timeout:", "socket-check-timeout:")
 	if bad != nil {
 		return *bad
 	}
@@ -31,7 +32,7 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 		"del-minor":
 		return d.minorCommand(c, o)
 	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi", "verify", "invalidate-remote",
-		"pause-sync", "resume-sync":
+		"pause-sync", "resume-sync", "net-options":
 		return d.peerCommand(c, o)
 	}
 	return notModeled(c, "the command")
@@ -284,6 +285,10 @@ func (d *DRBD) peerCommand(c hostio.Cmd, o options) hostio.Result {
 			delete(r.links, id)
 			d.m.noteChange()
 		}
+	case "net-options":
+		l.opts = maps.Clone(l.opts)
+		maps.Copy(l.opts, o.values)
+		return ok("")
 	case "pause-sync", "resume-sync":
 		return l.pauseSync(c, o)
 	case "verify", "invalidate-remote":

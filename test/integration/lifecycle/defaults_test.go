@@ -1,12 +1,14 @@
 package lifecycle_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -59,5 +61,31 @@ func TestOnlyADisklessPrimaryAndItsDisksWaitLonger(t *testing.T) {
 		}
 		expect("n1", "ping-timeout 300;", 0)
 		expect("n2", "ping-timeout 300;", 0)
+	})
+}
+
+func TestRoleOfADisklessNodeDoesNotEndADisconnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 4)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
+		c.HoldOpen("n4")
+		time.Sleep(time.Minute) // simulated time
+		drbdsetup := func(args ...string) string {
+			out, err := c.Node("n1").Machine.Run(t.Context(), hostio.Command(append([]string{"drbdsetup"}, args...)...))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(out.Stdout)
+		}
+		if shown := drbdsetup("show", "data", "--json"); !strings.Contains(shown, "65") {
+			t.Fatalf("the kernel does not have the longer timeout:\n%s", shown)
+		}
+		client, _ := c.World().Resources.Get("data", "n4")
+		drbdsetup("disconnect", "data", strconv.Itoa(client.DRBD.NodeID), "--force")
+		time.Sleep(5 * time.Second)
+		if status := drbdsetup("status", "data", "--json"); !strings.Contains(status, "StandAlone") {
+			t.Errorf("n1 has reconnected:\n%s", status)
+		}
 	})
 }

@@ -294,6 +294,8 @@ type planner struct {
 	o          *ObservedState
 	configText []byte
 	out        Outcome
+	// rendered is the resource from which configText was rendered.
+	rendered *Resource
 	// skipDisk leaves the disks untouched in this round.
 	skipDisk bool
 	// omittedDisks lists the volumes whose disks the resource file must not list, for example because their
@@ -350,7 +352,7 @@ func (p *planner) renderConfig() error {
 		}
 	}
 	file, err := RenderConfig(&r, p.w.Tools, p.w.Header)
-	p.configText = append(file.Text, records...)
+	p.rendered, p.configText = &r, append(file.Text, records...)
 	for _, n := range p.w.Withdrawn {
 		p.configText = append(p.configText, withdrawalRecord(n)...)
 	}

@@ -108,6 +108,11 @@ func (p *planner) apply() error {
 	} else if p.isApplied() && !p.forceAdjust {
 		return nil
 	}
+	if p.changesOnlyPingOptions() {
+		p.setPingOptions()
+		p.saveLastApplied()
+		return nil
+	}
 	if !p.forceAdjust {
 		p.removeLastApplied()
 	}
@@ -130,8 +135,12 @@ func (p *planner) apply() error {
 	if p.attachesWhileRunning() {
 		p.markAsAttach()
 	}
-	p.writeConfig(p.w.LastAppliedPath(), "save a copy of the applied DRBD configuration")
+	p.saveLastApplied()
 	return nil
+}
+
+func (p *planner) saveLastApplied() {
+	p.writeConfig(p.w.LastAppliedPath(), "save a copy of the applied DRBD configuration")
 }
 
 func (p *planner) writeConfig(path, why string) {
@@ -145,8 +154,13 @@ func (p *planner) writeConfig(path, why string) {
 
 // isApplied reports whether the kernel runs the configuration in the resource file.
 func (p *planner) isApplied() bool {
+	return bytes.Equal(Body(p.o.LastApplied), Body(p.configText)) && p.hasAllObjects()
+}
+
+// hasAllObjects reports whether the kernel has exactly the devices, disks and connections of the resource.
+func (p *planner) hasAllObjects() bool {
 	s, r := p.o.State, &p.w.Resource
-	if s == nil || !bytes.Equal(Body(p.o.LastApplied), Body(p.configText)) || len(s.Devices) != len(r.Volumes) {
+	if s == nil || len(s.Devices) != len(r.Volumes) {
 		return false
 	}
 	for _, v := range r.Volumes {

@@ -64,18 +64,12 @@ func (p *planner) fenceSecondPrimary(r *Resource) {
 func (r *Resource) separationDelay() time.Duration {
 	delay := minSeparationDelay
 	for _, n := range r.linkedPeers() {
-		delay = max(delay, detectionTime(r.effectiveNet(n)))
+		delay = max(delay, r.pingOptionsTo(n).detectionTime())
 	}
 	if r.canStrandDisklessPrimary() {
-		delay = max(delay, 2*disklessPingInterval+r.disklessPingTimeout())
+		delay = max(delay, r.disklessPingOptions().detectionTime())
 	}
 	return delay
-}
-
-// detectionTime returns how long a lost connection can go unnoticed. DRBD pings after at most two idle intervals.
-func detectionTime(net drbd.NetOptions) time.Duration {
-	interval := time.Duration(numberOr(net["ping-int"], 10)) * time.Second
-	return 2*interval + time.Duration(numberOr(net["ping-timeout"], 5))*pingTimeoutUnit
 }
 
 func numberOr(text string, fallback int) int {

@@ -1,0 +1,125 @@
+package drbd
+
+import (
+	"bytes"
+	"cmp"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+)
+
+const (
+	pingTimeoutUnit = 100 * time.Millisecond
+	// maxPingTimeout is the highest value that DRBD accepts.
+	maxPingTimeout = 30 * time.Second
+	// quorumNoticeMargin is the time that a disk gets to tell a diskless Primary that it has lost quorum.
+	quorumNoticeMargin = time.Second
+	// disklessPingInterval adds as little as possible to the pause that the longer timeout causes.
+	disklessPingInterval = time.Second
+)
+
+// pingOptions determine when a connection counts as lost. They are in DRBD's units.
+type pingOptions struct {
+	intervalSeconds, timeoutTenths int
+	// socketCheckTenths is how long a new connection waits before it is used, or 0 to follow the timeout.
+	socketCheckTenths int
+}
+
+// pingOptionsTo returns the options of the connection to a peer, or DRBD's defaults.
+func (r *Resource) pingOptionsTo(peer Node) pingOptions {
+	net := r.effectiveNet(peer)
+	return pingOptions{intervalSeconds: numberOr(net["ping-int"], 10), timeoutTenths: numberOr(net["ping-timeout"], 5),
+		socketCheckTenths: numberOr(net["socket-check-timeout"], 0)}
+}
+
+func (o pingOptions) list() []Option {
+	return []Option{
+		{Name: "ping-int", Value: strconv.Itoa(o.intervalSeconds)},
+		{Name: "ping-timeout", Value: strconv.Itoa(o.timeoutTenths)},
+		{Name: "socket-check-timeout", Value: strconv.Itoa(o.socketCheckTenths)},
+	}
+}
+
+// detectionTime returns how long a lost connection can go unnoticed. DRBD pings after at most two idle intervals.
+func (o pingOptions) detectionTime() time.Duration {
+	return 2*time.Duration(o.intervalSeconds)*time.Second + time.Duration(o.timeoutTenths)*pingTimeoutUnit
+}
+
+// outlastDisks makes the connections between a diskless Primary and its disks the last to fail in a partition.
+//
+// A diskless node has quorum while one of its disks has. If both are cut off together, and the Primary noticed it
+// first, it would acknowledge writes that only this disk has, and the majority would go on without them. A write waits
+// for every connected disk, so a longer ping timeout keeps it pending until the disk has reported the loss of quorum.
+// Both ends need it: if packets still pass in one direction, the Primary sees a disk close the connection.
+// Other roles keep the short timeout, because it delays every failover.
+func (p *planner) outlastDisks(r *Resource) {
+	s, me := p.o.State, p.localNode()
+	if s == nil || !r.canStrandDisklessPrimary() {
+		return
+	}
+	longer := r.disklessPingOptions()
+	for _, n := range r.peers() {
+		isToDisk := me.Diskless && s.Role == drbd.RolePrimary && !n.Diskless
+		isFromDisk := n.Diskless && s.Connections[n.NodeID].PeerRole == drbd.RolePrimary && !me.Diskless
+		if !isToDisk && !isFromDisk {
+			continue
+		}
+		usual, c := r.pingOptionsTo(n), r.connection(r.Local, n.Name)
+		longer.socketCheckTenths = cmp.Or(usual.socketCheckTenths, usual.timeoutTenths)
+		for _, o := range longer.list() {
+			c.Net = withOption(c.Net, o)
+		}
+		r.Connections = withConnection(r.Connections, c)
+	}
+}
+
+// canStrandDisklessPrimary reports whether two other nodes can have quorum while a diskless node reaches a disk.
+func (r *Resource) canStrandDisklessPrimary() bool {
+	disks := r.diskCount()
+	return r.hasExclusiveQuorum() && disks >= 2 && len(r.Nodes) > max(disks, 3)
+}
+
+// disklessPingOptions returns a timeout within which a disk notices a partition and reports it. A satellite does not
+// know the options of connections between other nodes, so it assumes that they are no slower than its own.
+func (r *Resource) disklessPingOptions() pingOptions {
+	var timeout time.Duration
+	for _, n := range r.Nodes { // the local node stands for the options of the resource
+		timeout = max(timeout, r.pingOptionsTo(n).detectionTime()+quorumNoticeMargin)
+	}
+	return pingOptions{intervalSeconds: int(disklessPingInterval / time.Second),
+		timeoutTenths: int(min(timeout, maxPingTimeout) / pingTimeoutUnit)}
+}
+
+var (
+	pingOptionLine = regexp.MustCompile(`(?m)^\s*(ping-int|ping-timeout|socket-check-timeout) \d+;.*\n`)
+	emptyNetBlock  = regexp.MustCompile(`(?m)^\s*net\s*\{\s*\}\n`)
+)
+
+func withoutPingOptions(file []byte) []byte {
+	return emptyNetBlock.ReplaceAll(pingOptionLine.ReplaceAll(Body(file), nil), nil)
+}
+
+// changesOnlyPingOptions reports whether nothing else can differ between the kernel and the new resource file, also
+// after an interrupted change of these options. A proxy has an option of the same name.
+func (p *planner) changesOnlyPingOptions() bool {
+	if p.forceAdjust || p.rendered.Proxy != nil || !p.hasAllObjects() {
+		return false
+	}
+	rest := withoutPingOptions(p.configText)
+	return bytes.Equal(withoutPingOptions(p.o.LastApplied), rest) && bytes.Equal(withoutPingOptions(p.o.File), rest)
+}
+
+// setPingOptions applies the options without drbdadm adjust, which also connects all peers. They follow the roles, and
+// a change of role must not end a disconnection that a user or a split brain has caused.
+func (p *planner) setPingOptions() {
+	for _, n := range p.rendered.linkedPeers() {
+		argv := []string{"drbdsetup", "net-options", p.rendered.FullName(), strconv.Itoa(n.NodeID)}
+		for _, o := range p.rendered.pingOptionsTo(n).list() {
+			argv = append(argv, "--"+o.Name+"="+o.Value)
+		}
+		p.addCommand(provider.EffectModify, "set the ping options of the connection to "+n.Name, argv...)
+	}
+}
