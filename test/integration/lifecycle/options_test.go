@@ -95,11 +95,19 @@ func TestEveryOptionOnEveryObject(t *testing.T) {
 		if len(values) == 0 {
 			continue
 		}
-		t.Run(string(class), func(t *testing.T) {
-			var text string
-			synctest.Test(t, func(t *testing.T) { text = setAndUnsetOptions(t, class, values, utils) })
-			parseWithDrbdadm(t, text)
-		})
+		rounds := map[string]map[string]string{string(class): values}
+		const keyTLS = "DrbdOptions/Net/tls" // cannot be combined with several other options
+		if value, ok := values[keyTLS]; ok {
+			delete(values, keyTLS)
+			rounds[string(class)+"-TLS"] = map[string]string{keyTLS: value}
+		}
+		for name, values := range rounds {
+			t.Run(name, func(t *testing.T) {
+				var text string
+				synctest.Test(t, func(t *testing.T) { text = setAndUnsetOptions(t, class, values, utils) })
+				parseWithDrbdadm(t, text)
+			})
+		}
 	}
 }
 
