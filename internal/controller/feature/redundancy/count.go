@@ -48,7 +48,7 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 	}
 }
 
-// RestoreCount takes back the change of the replica count that a deletion has made, if the disk is kept after all,
+// RestoreCount undoes the change of the replica count that a deletion has made, if the disk is kept after all,
 // whatever has canceled the deletion. Balancing would otherwise remove another disk.
 func RestoreCount(tx *model.Tx, d *model.Definition) {
 	for _, r := range replica.Replicas(tx.World, d.Name) {
