@@ -12,10 +12,19 @@ import (
 // all unused IDs like that.
 const day0NodeID = 0
 
+const lastNodeID = 31
+
 // offersDay0 reports whether a peer with the given current UUID receives the blocks in the bitmap of noPeer.
 func (d *drbdMD) offersDay0(current uint64) bool {
 	_, isPeer := d.Slots[day0NodeID]
-	return !isPeer && d.NodeID != day0NodeID && d.Bitmap[day0NodeID]&^1 == current && len(d.Slots) < d.MaxPeers
+	isUnused := !isPeer && d.NodeID != day0NodeID && len(d.Slots) < d.MaxPeers
+	return isUnused && d.isDay0NodeIDInMajority() && d.Bitmap[day0NodeID]&^1 == current
+}
+
+// isDay0NodeIDInMajority reports whether most unused node IDs without a flag have the bitmap UUID of day0NodeID. DRBD
+// 9.3.5 offers only that UUID, and an attach gives it to the others. The last ID stands for all other unused ones.
+func (d *drbdMD) isDay0NodeIDInMajority() bool {
+	return !d.Flagged[day0NodeID] && (d.SharesDay0UUID || d.Flagged[lastNodeID])
 }
 
 // day0KiB returns the size of the day-0 sync that target needs from source, or 0.
@@ -36,8 +45,7 @@ func (l *drbdLink) startDay0Sync(o *drbdLink, nr int) {
 	delete(source.NeedsFullSync, o.res.nodeID)
 	delete(target.NeedsFullSync, l.res.nodeID)
 	if target.Bitmap[day0NodeID] == 0 {
-		// All unused IDs get it, so a repair changes nothing.
-		target.Bitmap[day0NodeID], target.Flagged[day0NodeID] = target.Current, true
+		target.Bitmap[day0NodeID], target.SharesDay0UUID = target.Current, true
 	}
 	l.startSync(o, nr, false)
 }
@@ -66,11 +74,16 @@ func (d *DRBD) restoreMD(c hostio.Cmd, o options, dev *Device) hostio.Result {
 			md.Slots[number(peer[1])] = slot
 		}
 		if uuid, _ := strconv.ParseUint(peer[3], 16, 64); uuid != 0 {
-			md.Bitmap[number(peer[1])], md.Flagged[number(peer[1])] = uuid, peer[4] == "1"
+			md.Bitmap[number(peer[1])] = uuid
+		}
+		if peer[4] == "1" {
+			md.Flagged[number(peer[1])] = true
 		}
 	}
 	writeMD(dev, md)
-	markAllContent(dev)
+	if md.AgreedKiB > 0 { // otherwise DRBD does not read the bitmap
+		markAllContent(dev)
+	}
 	d.m.noteChange()
 	return ok("Successfully restored meta data\n")
 }

@@ -48,6 +48,8 @@ type drbdMD struct {
 	NoActivityLog bool `json:",omitempty"`
 	// Flagged holds the node IDs whose flag "connected" a tool has set.
 	Flagged map[int]bool `json:",omitempty"`
+	// SharesDay0UUID is set if all unused node IDs have the bitmap UUID of day0NodeID.
+	SharesDay0UUID bool `json:",omitempty"`
 	// AgreedKiB is the size that the peers agreed on.
 	AgreedKiB int64
 	// DeviceBytes is the size that the device had when the internal metadata was placed at its end.
@@ -192,7 +194,8 @@ func (d *drbdMD) invalidate() {
 // the last node ID, which the others get.
 func (d *drbdMD) repair() {
 	for id := range d.Bitmap {
-		if d.peerFlags(id) == 0 && !d.Flagged[id] {
+		isKept := d.Flagged[id] || (id == day0NodeID && d.isDay0NodeIDInMajority())
+		if d.peerFlags(id) == 0 && !isKept {
 			delete(d.Bitmap, id)
 		}
 	}

@@ -44,7 +44,8 @@ const (
 // auto-promote, and sizes. It does not cover time, fence handlers, proxies, stacking, protocols other than C,
 // or connection failures between nodes that have different volumes.
 type DRBD struct {
-	// Kernel and Utils are the versions that drbdadm reports; by default 9.3.3 and 9.34.0.
+	// Kernel and Utils are the versions that drbdadm reports; by default the newest that Holdfast ships. The
+	// model has the defects of 9.3.3 with any version, because the satellite still works around them.
 	Kernel, Utils string
 
 	m   *Machine

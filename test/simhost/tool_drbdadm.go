@@ -113,7 +113,7 @@ func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
 	case bad != nil:
 		return *bad
 	case o.has("version"):
-		kernel, utils := cmp.Or(d.Kernel, "9.3.3"), cmp.Or(d.Utils, "9.34.0")
+		kernel, utils := cmp.Or(d.Kernel, "9.3.5"), cmp.Or(d.Utils, "9.36.2")
 		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=%s\n"+
 			"DRBD_KERNEL_VERSION=%s\nDRBDADM_VERSION_CODE=%s\nDRBDADM_VERSION=%s\n",
 			versionCode(kernel), kernel, versionCode(utils), utils)

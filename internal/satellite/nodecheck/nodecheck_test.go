@@ -42,7 +42,7 @@ func disk(fstype string) string {
 
 func check(t *testing.T, changes map[string]string) hostcheck.Report {
 	facts := map[string]string{
-		"/etc/os-release": "ID=debian\n", "modinfo -F version": "9.3.3", "drbdadm": "", "lvm version": "",
+		"/etc/os-release": "ID=debian\n", "modinfo -F version": "9.3.5", "drbdadm": "", "lvm version": "",
 		"thin_check": "", "udevadm": "", "ss": "", "timedatectl": "yes", "lsblk": disk(""),
 		"lvmconfig": `global_filter=["r|^/dev/drbd|"]`, "wipefs": "", "cmp": "",
 	}
@@ -66,12 +66,12 @@ func TestRun(t *testing.T) {
 			facts{"modinfo -F version": "8.4.11", "/etc/os-release": "ID=ubuntu"}, hostcheck.Failed, "ppa:linbit",
 		},
 		"old module still loaded": {facts{loadedVersionFile: "8.4.11"}, hostcheck.Failed, "rmmod drbd"},
-		"module with a known bug": {facts{"modinfo -F version": "9.2.18"}, hostcheck.Warning, "9.2.19"},
+		"module with a known bug": {facts{"modinfo -F version": "9.2.18"}, hostcheck.Warning, "9.2.21"},
 		"unsigned module":         {facts{secureBootFile: secureBootOn}, hostcheck.Failed, "mokutil"},
 		"signed module": {
 			facts{secureBootFile: secureBootOn, "modinfo -F signer": "DKMS"}, hostcheck.Warning, "modprobe drbd",
 		},
-		"accepted module": {changes: facts{secureBootFile: secureBootOn, loadedVersionFile: "9.3.3"}},
+		"accepted module": {changes: facts{secureBootFile: secureBootOn, loadedVersionFile: "9.3.5"}},
 		"missing tool": {
 			facts{"thin_check": absent, "/etc/os-release": rocky},
 			hostcheck.Failed, "dnf install device-mapper-persistent-data",

@@ -15,10 +15,11 @@ type Advisory struct {
 var (
 	minModuleVersion    = Version{9, 0, 0}
 	minQuorumVersion    = Version{9, 0, 18}
-	divergenceFixedIn92 = Version{9, 2, 19}
-	divergenceFixedIn93 = Version{9, 3, 3}
+	divergenceFixedIn92 = Version{9, 2, 21}
+	divergenceFixedIn93 = Version{9, 3, 5}
 	branch93            = Version{9, 3, 0}
 	minUtilsVersion     = Version{9, 0, 0}
+	lastExtentFixedIn   = Version{9, 36, 0}
 	divergenceAdvice    = fmt.Sprintf("Update the module to %s, %s or newer; until then avoid diskless primaries, "+
 		"and verify replicas regularly.", divergenceFixedIn92, NewestModule)
 )
@@ -34,6 +35,13 @@ func Advisories(t Tools) []Advisory {
 		return append(out, Advisory{ID: "utils-old", Blocking: true,
 			Text: fmt.Sprintf("The drbd-utils version is %s; resources need version 9.", t.Utils),
 			Fix:  "Install drbd-utils 9 or newer."})
+	}
+	// drbdmeta apply-al skips the last extent of the activity log (drbd-utils ChangeLog, 9.36.0).
+	if t.Utils.AtLeast(utils933) && !t.Utils.AtLeast(lastExtentFixedIn) {
+		return append(out, Advisory{ID: "utils-divergence",
+			Text: fmt.Sprintf("With drbd-utils %s, replicas can silently diverge at the end of a volume "+
+				"after a crash of the Primary.", t.Utils),
+			Fix: "Update drbd-utils to " + NewestUtils + " or newer; until then scrub the resources after a crash."})
 	}
 	return out
 }
@@ -65,7 +73,8 @@ func ModuleAdvisories(k Version) []Advisory {
 	return out
 }
 
-// hasDivergenceBug reports whether a module version has the data divergence bug that 9.2.19 and 9.3.3 fix.
+// hasDivergenceBug reports whether a module version has one of the bugs that lose acknowledged writes on a replica.
+// DRBD's ChangeLog lists them under 9.2.19, 9.2.20 and 9.2.21.
 func hasDivergenceBug(k Version) bool {
 	if k.AtLeast(branch93) {
 		return !k.AtLeast(divergenceFixedIn93)

@@ -26,8 +26,8 @@ func TestParseVersion(t *testing.T) {
 func TestAdvisories(t *testing.T) {
 	utils := drbd.Version{Major: 9, Minor: 22}
 	for kernel, want := range map[string]string{
-		"9.2.18": "module-divergence", "9.2.19": "", "9.2.20": "", "9.3.0": "module-divergence",
-		"9.3.2": "module-divergence", "9.3.3": "", "9.4.0": "",
+		"9.2.18": "module-divergence", "9.2.20": "module-divergence", "9.2.21": "", "9.3.0": "module-divergence",
+		"9.3.3": "module-divergence", "9.3.4": "module-divergence", "9.3.5": "", "9.4.0": "",
 		"9.1.23": "module-divergence", "9.0.17": "module-no-quorum module-divergence", "8.4.11": "module-old!",
 		"": "module-missing!",
 	} {
@@ -47,7 +47,7 @@ func TestAdvisories(t *testing.T) {
 			t.Errorf("%s: %q, want %q", kernel, s, want)
 		}
 	}
-	if a := drbd.Advisories(drbd.Tools{Kernel: drbd.Version{Major: 9, Minor: 3, Patch: 3}}); len(a) != 1 ||
+	if a := drbd.Advisories(drbd.Tools{Kernel: drbd.Version{Major: 9, Minor: 3, Patch: 5}}); len(a) != 1 ||
 		a[0].ID != "utils-missing" {
 		t.Errorf("without tools: %+v", a)
 	}
@@ -70,6 +70,25 @@ func TestShippedReleasesHaveNoAdvisory(t *testing.T) {
 		tools := drbd.ToolsOf(map[string]string{drbd.ModuleName: drbd.NewestModule, drbd.UtilsName: utils})
 		if got := drbd.Advisories(tools); len(got) > 0 {
 			t.Errorf("%v: %v", tools, got)
+		}
+	}
+}
+
+func TestUtilsThatSkipTheLastExtent(t *testing.T) {
+	for utils, want := range map[string]bool{"9.32.0": false, "9.33.0": true, "9.35.0": true, "9.36.0": false} {
+		got := drbd.Advisories(drbd.ToolsOf(map[string]string{drbd.ModuleName: "9.3.5", drbd.UtilsName: utils}))
+		if isReported := len(got) == 1 && got[0].ID == "utils-divergence" && !got[0].Blocking; isReported != want {
+			t.Errorf("%s: %v", utils, got)
+		}
+	}
+}
+
+func TestDay0BitmapsNeedATestedModule(t *testing.T) {
+	for version, want := range map[string]bool{
+		drbd.NewestModule: true, "9.2.21": true, "9.3.4": false, "9.3.99": false, "": false,
+	} {
+		if v, _ := drbd.ParseVersion(version); v.HasReliableDay0Bitmap() != want {
+			t.Errorf("HasReliableDay0Bitmap of %s is not %v", version, want)
 		}
 	}
 }

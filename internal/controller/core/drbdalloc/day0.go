@@ -31,10 +31,10 @@ func getsDay0Bitmap(
 	}
 	isTarget := v.Start == string(drbd.StartFull)
 	if v.From != nil {
-		return !isTarget && canSeed(w, vd, r, v)
+		return !isTarget && hasDefaultBitmapBlocks(d, v.Number) && canSeed(w, r, v)
 	}
 	if !isTarget {
-		return true
+		return hasDefaultBitmapBlocks(d, v.Number)
 	}
 	// A source that has missed the removal of r's previous disk would continue the sync of that disk.
 	if r.DiskRemovalCount > 0 && !areAllDisksCurrent(base, d.Name) {
@@ -117,10 +117,16 @@ func mayHaveUsedDisk(base *model.World, r *model.Resource) bool {
 }
 
 // canSeed reports whether a node can fill the day-0 bitmap of a restored volume from the pool's allocation map.
-func canSeed(w *model.World, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+func canSeed(w *model.World, r *model.Resource, v model.Volume) bool {
 	p, _ := w.Pools.Get(r.Node, v.Pool)
-	hasDefaultBlocks := vd.BitmapBlockKiB == 0 || vd.BitmapBlockKiB == drbd.DefaultBitmapBlockKiB
-	return p.Kind == v1.ProviderKindLvmThin && !HasMetaPart(v.Parts) && hasDefaultBlocks
+	return p.Kind == v1.ProviderKindLvmThin && !HasMetaPart(v.Parts)
+}
+
+// hasDefaultBitmapBlocks reports whether drbdmeta restore-md, which starts a day-0 bitmap, can write the metadata of a
+// volume. Before drbd-utils 9.35, it places the metadata as if the bitmap had the default block size.
+func hasDefaultBitmapBlocks(d *model.Definition, number int) bool {
+	vd, _ := d.Volume(number)
+	return vd.BitmapBlockKiB == 0 || vd.BitmapBlockKiB == drbd.DefaultBitmapBlockKiB
 }
 
 // allSourcesTrackWrites reports whether every disk that could fill r has a day-0 bitmap. DRBD would not connect a disk

@@ -105,13 +105,13 @@ func volumesMissing(n int) string {
 	return fmt.Sprintf("%d volumes are missing", n)
 }
 
-// checkDRBDVersion reports the known defects of the DRBD module on a node that has replicas.
+// checkDRBDVersion reports the known defects of DRBD and its tools on a node that has replicas.
 func checkDRBDVersion(f *health.Collector, n *model.Node) {
 	st, ok := f.World.NodeStatus.Get(n.Name)
 	if !ok || st.Host == nil || !hasReplicatedResource(f, n.Name) {
 		return
 	}
-	for _, a := range drbd.ModuleAdvisories(drbd.ToolsOf(st.Host.Versions).Kernel) {
+	for _, a := range drbd.Advisories(drbd.ToolsOf(st.Host.Versions)) {
 		if a.Blocking {
 			continue // the replicas have failed, which is an alert of its own
 		}

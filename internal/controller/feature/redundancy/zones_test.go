@@ -67,7 +67,7 @@ func (c zoneFixture) useTools(utils string, nodes ...string) {
 }
 
 func TestClientKeepsWitness(t *testing.T) {
-	for _, utils := range []string{"9.22.0", "9.34.0"} {
+	for _, utils := range []string{"9.22.0", "9.36.2"} {
 		for _, isPartition := range []bool{false, true} {
 			runInZones(t, "ABCA", func(c zoneFixture) {
 				c.useTools(utils, "n1", "n2", "n3", "n4")

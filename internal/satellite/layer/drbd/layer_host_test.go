@@ -42,13 +42,13 @@ func TestSupport(t *testing.T) {
 		warning string
 	}{
 		"supported": {prepare: func(m *simhost.Machine) {
-			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.21"))
 		}},
 		"defective module": {prepare: func(m *simhost.Machine) {
 			fakeVersions(m, "9.22.0", fixedVersion("9.2.18"))
 		}, warning: "silently diverge"},
 		"drbd.service": {prepare: func(m *simhost.Machine) {
-			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.21"))
 			const dir = "/etc/systemd/system/multi-user.target.wants"
 			m.MakeDir(dir)
 			_ = m.AddForeignFileWithData(dir+"/drbd.service", nil) // without it, the warning is missing
@@ -81,7 +81,7 @@ func TestSupport(t *testing.T) {
 		"module not yet loaded": {prepare: func(m *simhost.Machine) {
 			loaded := ""
 			fakeVersions(m, "9.22.0", func() string {
-				return map[bool]string{true: "9.2.19"}[loaded == "drbd drbd_transport_tcp "]
+				return map[bool]string{true: "9.2.21"}[loaded == "drbd drbd_transport_tcp "]
 			})
 			m.Register("modprobe", func(_ *simhost.Machine, c hostio.Cmd) hostio.Result {
 				loaded += c.Argv[1] + " "
@@ -89,7 +89,7 @@ func TestSupport(t *testing.T) {
 			})
 		}},
 		"foreign include file": {prepare: func(m *simhost.Machine) {
-			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.21"))
 			if err := m.WriteFile(context.Background(), hostio.File{
 				Path: includeFile,
 				Data: []byte("# nothing\n"),

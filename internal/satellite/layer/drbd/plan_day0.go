@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
@@ -15,24 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
-
-// metadataEntries is the number of peers, and of earlier UUIDs, that drbdmeta expects in a dump.
-const metadataEntries = 32
-
-// seedDay0Bitmap completes the fresh internal metadata of a restored volume, which skips the initial sync. Its data is
-// older than the metadata, so the bitmap must start with the blocks that are allocated.
-func (p *planner) seedDay0Bitmap(v Volume, c CreateGrant) {
-	s := day0Seed{
-		blocks: p.o.Lower[v.Number].Blocks, layout: p.w.Meta[v.Number].Layout, day0: c.Day0, exactKiB: v.SizeKiB,
-		drbdmeta: slices.Clip(p.metaCommand(v, "")[:6]),
-		dumpPath: filepath.Join(p.w.Dir, fmt.Sprintf(".%s.%d.md", p.w.Resource.FullName(), v.Number)),
-	}
-	for _, n := range p.diskfulPeers() {
-		s.peers = append(s.peers, n.NodeID)
-	}
-	p.out.Steps = append(p.out.Steps, provider.Step{Func: s.write, Effect: provider.EffectCreate,
-		Why: fmt.Sprintf("record the allocated blocks of volume %d in its DRBD metadata", v.Number)})
-}
 
 // checkDay0Bitmap completes or withdraws a day-0 bitmap before its disk is attached.
 //
@@ -135,91 +115,4 @@ func (l *Layer) reportLostDay0Bitmaps(w *DesiredState, lost []int, reports map[i
 			l.lostDay0Bitmaps[key] = true
 		}
 	}
-}
-
-// day0Seed describes the metadata to write.
-type day0Seed struct {
-	blocks layer.Blocks
-	layout drbd.MetaLayout
-	day0   drbd.UUID
-	// exactKiB is the configured size of the DRBD device, or 0.
-	exactKiB int64
-	// peers are the node IDs of the other disks. They get the first bitmap slots, which stay empty.
-	peers []int
-	// drbdmeta is the command line up to the subcommand.
-	drbdmeta []string
-	dumpPath string
-}
-
-// write writes the superblock last, so that the metadata stays fresh until it is complete. The bitmap does not go
-// through drbdmeta, which would take time quadratic in its size.
-func (s day0Seed) write(ctx context.Context, h hostio.Host) error {
-	if s.blocks == nil {
-		return errors.New("the storage does not list its allocated blocks")
-	}
-	layout, err := s.layout.Resolve()
-	if err != nil {
-		return err
-	}
-	m, err := s.readFreshMetadata(ctx, h)
-	if err != nil {
-		return err
-	}
-	if err := s.writeBitmap(ctx, m); err != nil {
-		return err
-	}
-	if err := h.WriteFile(ctx, hostio.File{Path: s.dumpPath, Data: s.dump(m, layout)}); err != nil {
-		return err
-	}
-	_, err = hostio.RunChecked(ctx, h, hostio.Command(append(s.drbdmeta, "restore-md", s.dumpPath)...))
-	return errors.Join(err, h.Remove(ctx, s.dumpPath))
-}
-
-// readFreshMetadata asks drbdmeta where the bitmap is, because the user's data ends there.
-func (s day0Seed) readFreshMetadata(ctx context.Context, h hostio.Host) (Metadata, error) {
-	r, err := runDumpMD(ctx, h, append(s.drbdmeta, "dump-md")...)
-	if err != nil {
-		return Metadata{}, err
-	}
-	m, err := ParseDumpMD(string(r.Stdout), string(r.Stderr), r.ExitCode)
-	if err == nil && (!m.IsFresh() || m.NeedsMove || len(m.Slots) > 0 || len(s.peers) > m.MaxPeers) {
-		err = errors.New("the metadata is not the one that was just created")
-	}
-	return m, err
-}
-
-func (s day0Seed) writeBitmap(ctx context.Context, m Metadata) error {
-	allocated, err := s.blocks.Allocated(ctx)
-	if err != nil {
-		allocated = []hostio.Extent{{Length: m.bmOffset}} // a later sync is then slow, but complete
-	}
-	return m.bitmap().mark(ctx, s.blocks, allocated, m.day0Slots(nil)[len(s.peers):])
-}
-
-// dump returns the input of "drbdmeta restore-md", without the content of the bitmap. It has the size that DRBD would
-// choose, because DRBD does not read the bitmap of a device that has none yet.
-func (s day0Seed) dump(m Metadata, layout drbd.MetaLayout) []byte {
-	var b strings.Builder
-	fmt.Fprintf(&b, "version \"v09\";\nmax-peers %d;\nnode-id -1;\ncurrent-uuid 0x%s;\nflags 0x%08x;\n",
-		m.MaxPeers, s.day0, flagDiskConsistent|flagDiskUpToDate|flagActivityLogClean)
-	for id := range metadataEntries {
-		uuid, flags := drbd.UUID(0), 0
-		if id == drbd.Day0NodeID {
-			uuid, flags = drbd.Day0BitmapUUID(s.day0), flagPeerConnected // as in drbd.Day0GI
-		}
-		fmt.Fprintf(&b, "peer[%d] {\nbitmap-index %d;\nbitmap-uuid 0x%s;\nbitmap-dagtag 0x%016X;\nflags 0x%08x;\n}\n",
-			id, slices.Index(s.peers, id), uuid, 0, flags)
-	}
-	fmt.Fprintf(&b, "history-uuids {\n%s}\n", strings.Repeat("0x0000000000000000;\n", metadataEntries))
-	sizeKiB := m.NetKiB()
-	if s.exactKiB > 0 {
-		sizeKiB = min(sizeKiB, s.exactKiB)
-	}
-	fmt.Fprintf(&b, "la-size-sect %d;\nbm-byte-per-bit %d;\ndevice-uuid 0x%016X;\nla-peer-max-bio-size 0;\n",
-		2*sizeKiB, m.BitmapBlockBytes, 0)
-	fmt.Fprintf(&b, "al-stripes %d;\nal-stripe-size-4k %d;\n", layout.ALStripes, layout.ALStripeSizeKiB/4)
-	for slot := range m.MaxPeers {
-		fmt.Fprintf(&b, "bitmap[%d] {\n}\n", slot)
-	}
-	return []byte(b.String())
 }

@@ -329,11 +329,10 @@ func (p *planner) setInitialGIs(v Volume, c CreateGrant, current Metadata) error
 	}
 	gis := drbd.StartGIs(c.Start, p.localNode().NodeID, p.peersNeedingGI(v, c, current), c.Day0, c.Random)
 	switch {
-	case c.Day0Bitmap && c.KeepsData:
-		p.seedDay0Bitmap(v, c)
-		return nil
+	case c.Day0Bitmap && c.Start == drbd.StartFull:
+		gis = []drbd.SetGI{drbd.Day0TargetGI(c.Day0)}
 	case c.Day0Bitmap:
-		gis = []drbd.SetGI{drbd.Day0GI(c.Start, c.Day0)}
+		return p.startDay0Bitmap(v, c)
 	}
 	for _, g := range gis {
 		p.addCommand(provider.EffectCreate,
