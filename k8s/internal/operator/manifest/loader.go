@@ -50,8 +50,7 @@ func distribution(osImage string) string {
 		{enterprise + `8\b`, "almalinux8"},
 		{enterprise + `9\b`, "almalinux9"},
 		{`Ubuntu 22\.04`, "jammy"},
-		{`Debian GNU/Linux 11`, "bullseye"},
-		{`Debian GNU/Linux 12`, "bookworm"},
+		{`Debian GNU/Linux 1[12]`, "bookworm"}, // the image for Debian 11 ended before DRBD 9.3.5
 	} {
 		if regexp.MustCompile(d.pattern).MatchString(osImage) {
 			return d.name
