@@ -24,7 +24,8 @@ func (d *drbdMD) offersDay0(current uint64) bool {
 // isDay0NodeIDInMajority reports whether most unused node IDs without a flag have the bitmap UUID of day0NodeID. DRBD
 // 9.3.5 offers only that UUID, and an attach gives it to the others. The last ID stands for all other unused ones.
 func (d *drbdMD) isDay0NodeIDInMajority() bool {
-	return !d.Flagged[day0NodeID] && (d.SharesDay0UUID || d.Flagged[lastNodeID])
+	isFlagged := d.Flagged[day0NodeID] || d.NeedsFullSync[day0NodeID]
+	return !isFlagged && (d.SharesDay0UUID || d.Flagged[lastNodeID])
 }
 
 // day0KiB returns the size of the day-0 sync that target needs from source, or 0.

@@ -71,6 +71,9 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 		md.UpToDate = false
 	case "invalidate":
 		md.invalidate()
+		if md.NodeID != day0NodeID {
+			md.NeedsFullSync[day0NodeID] = true // the tool also flags the unused IDs
+		}
 	case "forget-peer":
 		md.forget(id)
 	default:

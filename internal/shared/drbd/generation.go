@@ -101,6 +101,9 @@ func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 // FullSyncGI sets only the flag with which the next attach marks all blocks as out of sync toward a peer.
 func FullSyncGI(nodeID int) SetGI { return SetGI{nodeID, "::::::::::::::1"} }
 
+// NoFullSyncGI clears that flag.
+func NoFullSyncGI(nodeID int) SetGI { return SetGI{nodeID, "::::::::::::::0"} }
+
 // keepBitmapUUID follows the first six fields of set-gi, and sets the peer's flag "connected", which has no other
 // effect here. Since drbd-utils 9.24, each attach gives all node IDs without a slot and without a flag the same bitmap
 // UUID (drbdmeta repair-md).

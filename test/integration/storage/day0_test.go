@@ -122,6 +122,22 @@ func TestDay0SyncFromDiskToDisk(t *testing.T) {
 	})
 }
 
+func TestDay0SyncFromDiskWhoseSyncWasInterrupted(t *testing.T) {
+	runDay0(t, func(c day0Fixture) {
+		c.create("web", "n1")
+		c.WriteData("n1", "data")
+		c.Network.HoldResync(true)
+		c.create("web", "n2")
+		c.PowerOff("n2")
+		c.Network.HoldResync(false)
+		c.PowerOn("n2")
+		time.Sleep(time.Minute)
+		c.Must("PUT", webReplicas+"/n1/toggle-disk/diskless", nil)
+		time.Sleep(time.Minute)
+		c.expectSync("web", "n1", false, "n2")
+	})
+}
+
 func TestDay0SyncAfterRestore(t *testing.T) {
 	runDay0(t, func(c day0Fixture) {
 		c.create("web", "n1")

@@ -149,6 +149,7 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
 		{Name: "replicated/day0-sync", Nodes: 2, Modules: drbd, Binaries: true, Run: day0Sync},
 		{Name: "replicated/day0-sync-faults", Nodes: 3, Modules: drbd, Binaries: true, Run: day0SyncFaults},
+		{Name: "replicated/day0-peers", Modules: drbd, Binaries: true, Run: day0Peers},
 		{Name: "replicated/day0-stale-slot", Modules: drbd, Binaries: true, Run: day0StaleSlot},
 		{Name: "replicated/day0-unused-power-cut", Nodes: 2, Modules: drbd, Binaries: true, Run: day0UnusedPowerCut},
 		{Name: "replicated/day0-zfs", Nodes: 2, Modules: append([]string{"spl", "zfs"}, drbd...), Binaries: true,

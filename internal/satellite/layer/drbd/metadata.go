@@ -49,6 +49,8 @@ type Metadata struct {
 	bmOffset         int64
 	// slotOwners maps the bitmap slots that are in use to node IDs.
 	slotOwners map[int]int
+	// isDay0NodeIDFlagged is set if drbd.Day0NodeID has a flag other than that of FullSync.
+	isDay0NodeIDFlagged bool
 }
 
 // bitmap returns the geometry of the bitmap in internal metadata.
@@ -280,6 +282,9 @@ func (d *dumpParser) addFlags(flags uint64) {
 	}
 	if flags&(flagPeerSeen|flagPeerExists) != 0 {
 		d.md.KnownPeers = append(d.md.KnownPeers, d.peer)
+	}
+	if d.peer == drbd.Day0NodeID {
+		d.md.isDay0NodeIDFlagged = flags&^flagPeerFullSync != 0
 	}
 	if flags&flagPeerFullSync != 0 {
 		d.md.FullSync = append(d.md.FullSync, d.peer)

@@ -47,6 +47,15 @@ func (p *planner) checkDay0Bitmap(v Volume, m Metadata) {
 	}
 }
 
+// unflagDay0NodeID follows "drbdmeta invalidate", which sets a flag on all node IDs. DRBD never clears it on the unused
+// ones, and would no longer offer the day-0 bitmap.
+func (p *planner) unflagDay0NodeID(v Volume) {
+	if p.w.Meta[v.Number].HasDay0Bitmap {
+		p.addCommand(provider.EffectModify, fmt.Sprintf("keep offering the day-0 bitmap of volume %d", v.Number),
+			p.setGICommand(v, drbd.NoFullSyncGI(drbd.Day0NodeID))...)
+	}
+}
+
 // day0WithdrawalSteps move the UUID of a day-0 bitmap to the history, so that a new disk that asks for it gets a full
 // sync. Node ID 0 comes last, so that an interrupted attempt is repeated.
 func (p *planner) day0WithdrawalSteps(v Volume, m Metadata, holders []int) (steps []provider.Step) {
@@ -59,14 +68,15 @@ func (p *planner) day0WithdrawalSteps(v Volume, m Metadata, holders []int) (step
 	return steps
 }
 
-// hasUnusableDay0Bitmap reports whether a resize has damaged the bitmap, or whether a peer has lost its disk meanwhile.
-// DRBD keeps the slot of that peer, and later takes it for a day-0 bitmap without filling it (drbd_nl.c,
-// drbd_adm_attach and clear_peer_slot).
+// hasUnusableDay0Bitmap reports whether DRBD would not offer the bitmap, whether a resize has damaged it, or whether a
+// peer has lost its disk meanwhile. DRBD keeps the slot of that peer, and later takes it for a day-0 bitmap without
+// filling it (drbd_nl.c, drbd_adm_attach and clear_peer_slot).
 func (p *planner) hasUnusableDay0Bitmap(volume int, m Metadata) bool {
 	isMisplaced := m.NeedsMove || p.o.MoveRecords[volume]
-	return isMisplaced || m.NoActivityLog || slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
+	hasStaleSlot := slices.ContainsFunc(p.w.Resource.peers(), func(n Node) bool {
 		return n.Diskless && slices.Contains(m.Slots, n.NodeID)
 	})
+	return m.isDay0NodeIDFlagged || isMisplaced || m.NoActivityLog || hasStaleSlot
 }
 
 // day0Completion marks the blocks that a thin pool has allocated. All others read as zeros, so the bitmap is then

@@ -27,6 +27,7 @@ func TestDay0BitmapIsCompletedOrWithdrawn(t *testing.T) {
 		"metadata will move": {func(in *input) { in.disk.Meta.NeedsMove = true }, withdrawn},
 		"given up":           {func(in *input) { in.want.HasDay0Bitmap = false }, withdrawn},
 		"stale slot":         {func(in *input) { in.disk.Meta.Slots = []int{2} }, withdrawn},
+		"not offered":        {func(in *input) { in.disk.Meta.isDay0NodeIDFlagged = true }, withdrawn},
 		"interrupted resize": {func(in *input) { in.disk.Meta.NoActivityLog = true }, withdrawn},
 	} {
 		in := input{want: DesiredMetadata{Day0BitmapUUID: uuid, HasDay0Bitmap: true}}

@@ -135,7 +135,9 @@ func (p *planner) prepareMetadata(v Volume) error {
 	if create != nil && l.Meta.IsFresh() {
 		return p.setInitialGIs(v, *create, l.Meta)
 	}
-	p.restartInterruptedResync(v, l.Meta)
+	if p.restartInterruptedResync(v, l.Meta) || slices.Contains(l.Meta.FullSync, drbd.Day0NodeID) {
+		p.unflagDay0NodeID(v)
+	}
 	p.checkDay0Bitmap(v, l.Meta)
 	p.replaceMisplacedMarks(v, l.Meta)
 	return nil
