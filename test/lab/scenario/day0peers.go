@@ -35,7 +35,7 @@ func day0Peers(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	c.runCLI(ctx, t, "resource-definition", "set-property", v.name, "DrbdOptions/auto-add-quorum-tiebreaker", "false")
 	c.runCLI(ctx, t, "resource", "delete", "n3", v.name)
-	mustShell(ctx, t, n3, "yes | dd of="+n3.Disk(2)+" bs=1M count=700 iflag=fullblock oflag=direct status=none\n"+
+	mustShell(ctx, t, n3, "dd if=<(yes) of="+n3.Disk(2)+" bs=1M count=700 iflag=fullblock oflag=direct status=none\n"+
 		"vgcreate -qq thickvg "+n3.Disk(2))
 	v.logBitmapUUIDs(ctx, t, n1, "after the deletion")
 	c.runCLI(ctx, t, "storage-pool", "create", "lvm", "n3", "thick", "thickvg")
