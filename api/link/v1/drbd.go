@@ -37,6 +37,8 @@ type DRBD struct {
 	CancelDiscard []int `json:"retract,omitempty"`
 	// SwitchTLS is set while a connection of this node has to stay closed.
 	SwitchTLS *TLSSwitch `json:"switch_tls,omitempty"`
+	// Readmit lists the node IDs of the DRBDReport.StaleClients that may connect again.
+	Readmit []int `json:"readmit,omitempty"`
 	// Arbitration answers DRBDReport.Separation. It has no effect unless I/O is still suspended.
 	Arbitration Arbitration `json:"arbitration,omitempty"`
 	// Restart asks a diskless node to take the resource down, if it is not in use, and to bring it up again.
@@ -266,6 +268,9 @@ type DRBDReport struct {
 	SuspendedForSnapshot bool `json:"suspended_for_snapshot,omitempty"`
 	// Separation is set once the node has waited long enough to know which connections it has left.
 	Separation *Separation `json:"separation,omitempty"`
+	// StaleClients lists the diskless peers that the node isolates, because they were Primary when they were lost, and
+	// another node has been Primary since.
+	StaleClients []string `json:"stale_clients,omitempty"`
 	// AwaitsPeer reports that the node cannot be promoted until one of DRBD.AwaitPeers has connected.
 	AwaitsPeer bool `json:"awaits_peer,omitempty"`
 	// Stalled reports that a handshake or resync makes no progress.

@@ -297,6 +297,8 @@ type ReplicaDRBD struct {
 	InitialSync InitialSync `json:",omitzero"`
 	// UnreliablePeers is that of link.DRBD.
 	UnreliablePeers []int `json:",omitempty"`
+	// Readmit lists the nodes for link.DRBD.Readmit.
+	Readmit []string `json:",omitempty"`
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration `json:",omitempty"`
 	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the

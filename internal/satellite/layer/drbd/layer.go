@@ -45,6 +45,9 @@ type Layer struct {
 	marks          map[markedVolume]markHistory
 	returning      quorumReturn
 	resyncEnds     resyncEnds
+	firstSyncs     firstSyncs
+	// roles is keyed by resource name.
+	roles map[string]roleHistory
 	// lostDay0Bitmaps contains the volumes for which link.DRBDVolumeReport.Day0BitmapLost is set.
 	lostDay0Bitmaps map[markedVolume]bool
 	// lostMarks and resyncStamps are keyed by resource name. The latter is nil while no events are received.
@@ -76,7 +79,7 @@ func New(handlers ...string) *Layer {
 		lostDay0Bitmaps: map[markedVolume]bool{}, stopEnds: map[string]time.Time{},
 		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
 		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{},
-		resyncEnds: newResyncEnds(), hostLock: semaphore.NewWeighted(1)}
+		resyncEnds: newResyncEnds(), roles: map[string]roleHistory{}, hostLock: semaphore.NewWeighted(1)}
 }
 
 // Kind returns v1.LayerTypeDrbd.

@@ -27,6 +27,8 @@ func (l *Layer) observeHistory(line string) {
 	l.observeMarks(e)
 	l.observeReturn(e)
 	l.resyncEnds.observe(e)
+	l.firstSyncs.observe(e)
+	l.observeRoles(e)
 }
 
 // setWatching records whether events are being received. Without them, any replica may be resynced unnoticed.

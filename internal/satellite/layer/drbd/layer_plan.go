@@ -49,6 +49,8 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	var waiting []string
 	if !in.Preview {
 		waiting = l.withdrawBlankVolumes(in.Resource, &desired, &o)
+		o.ShortenedFirstSyncs = l.shortenedVolumes(&desired)
+		o.OvertakenPeers = l.overtakenPeers(in.Resource.Name, desired.Readmit)
 	}
 	out, err := Plan(desired, o)
 	if err != nil {

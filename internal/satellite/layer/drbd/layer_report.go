@@ -157,6 +157,7 @@ func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 		Stalled:          plan.Stalled,
 		AwaitsPeer:       plan.AwaitsPeer,
 		Separation:       plan.Separation,
+		StaleClients:     plan.StaleClients,
 		Forgotten:        completedForgetRequests(v.in.Resource, v.o, v.w),
 	}
 	if plan.ConfigApplied {

@@ -83,6 +83,8 @@ type DesiredState struct {
 	CancelDiscard []int
 	// SwitchTLS is that of link.DRBD.
 	SwitchTLS *link.TLSSwitch
+	// Readmit is that of link.DRBD.
+	Readmit []int
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration
 	// HandlerWarnings name the handlers that were omitted, with the reasons.
@@ -155,6 +157,10 @@ type ObservedState struct {
 	FailedHandshakes []int
 	// Stalls lists the DRBD operations that will not complete without intervention.
 	Stalls []Stall
+	// OvertakenPeers lists the node IDs of the lost Primaries after which another node has become Primary.
+	OvertakenPeers []int
+	// ShortenedFirstSyncs lists the volumes whose disks have used another bitmap for their first sync.
+	ShortenedFirstSyncs []int
 	// Primaries is the history of the roles.
 	Primaries PrimaryHistory
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
@@ -209,6 +215,8 @@ type Outcome struct {
 	RescanAfter time.Duration
 	// AwaitsPeer is that of link.DRBDReport.
 	AwaitsPeer bool
+	// StaleClients is that of link.DRBDReport.
+	StaleClients []string
 	// Separation is that of link.DRBDReport.
 	Separation *link.Separation
 	// IsUnverified reports that a disk may have lost blocks in a crash without DRBD knowing.
@@ -272,8 +280,8 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.signalLostQuorum, p.endSeparation, p.checkTLS, p.prepareDisks,
-		p.flushResyncs, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall,
+	for _, stage := range []func() error{p.signalLostQuorum, p.endSeparation, p.detachShortenedSyncs, p.checkTLS,
+		p.prepareDisks, p.flushResyncs, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall,
 		p.disconnectForTLS, p.leaveDeletedPath, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers,
 		p.retryHandshakes} {
 		if err := stage(); err != nil {
@@ -336,7 +344,8 @@ func (p *planner) renderConfig() error {
 	p.outlastDisks(&r)
 	p.keepPeersIsolated(&r)
 	p.bypassMissingProxy(&r)
-	records := p.applyTLSModes(&r)
+	records := p.isolateStaleClients(&r)
+	records = append(records, p.applyTLSModes(&r)...)
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
 		r.Volumes[i].OmitLocalDisk = v.OmitLocalDisk || slices.Contains(p.omittedDisks, v.Number)
