@@ -28,6 +28,14 @@ func (d *drbdMD) isDay0NodeIDInMajority() bool {
 	return !isFlagged && (d.SharesDay0UUID || d.Flagged[lastNodeID])
 }
 
+// invalidateAllNodeIDs models "drbdmeta invalidate", which also flags the unused IDs.
+func (d *drbdMD) invalidateAllNodeIDs() {
+	d.invalidate()
+	if d.NodeID != day0NodeID {
+		d.NeedsFullSync[day0NodeID] = true
+	}
+}
+
 // day0KiB returns the size of the day-0 sync that target needs from source, or 0.
 func day0KiB(source, target *drbdVol) int64 {
 	if !source.hasDisk() || !target.hasDisk() || !source.md.offersDay0(target.md.Current) {

@@ -70,10 +70,7 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 	case "outdate":
 		md.UpToDate = false
 	case "invalidate":
-		md.invalidate()
-		if md.NodeID != day0NodeID {
-			md.NeedsFullSync[day0NodeID] = true // the tool also flags the unused IDs
-		}
+		md.invalidateAllNodeIDs()
 	case "forget-peer":
 		md.forget(id)
 	default:

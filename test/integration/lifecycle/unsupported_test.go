@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	oldUtils, newUtils = "9.22.0", "9.34.0"
+	oldUtils, newUtils = "9.22.0", "9.36.2"
 
 	keyTLS      = "DrbdOptions/Net/tls"
 	keyBioSize  = "DrbdOptions/Disk/max-bio-size"
