@@ -39,6 +39,8 @@ type DRBD struct {
 	SwitchTLS *TLSSwitch `json:"switch_tls,omitempty"`
 	// Readmit lists the node IDs of the DRBDReport.StaleClients that may connect again.
 	Readmit []int `json:"readmit,omitempty"`
+	// IsOvertaken tells a diskless Primary that a disk lists it in DRBDReport.StaleClients, and may not readmit it.
+	IsOvertaken bool `json:"is_overtaken,omitempty"`
 	// Arbitration answers DRBDReport.Separation. It has no effect unless I/O is still suspended.
 	Arbitration Arbitration `json:"arbitration,omitempty"`
 	// Restart asks a diskless node to take the resource down, if it is not in use, and to bring it up again.

@@ -9,9 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// readmitClients lets the disks connect again to the diskless nodes that they have isolated after a takeover; see
-// link.DRBDReport.StaleClients.
+// readmitClients lets the disks connect again to the diskless nodes that they have isolated after a takeover, and tells
+// the nodes that have to stay isolated; see link.DRBDReport.StaleClients.
 func readmitClients(tx *model.Tx, d *model.Definition) {
+	var overtaken []string
 	for _, r := range replicas(tx, d.Name) {
 		st, isReporting := drbdStatus(tx.World, r)
 		if !isReporting {
@@ -21,11 +22,23 @@ func readmitClients(tx *model.Tx, d *model.Definition) {
 		for _, node := range st.DRBD.StaleClients {
 			if mayReturn(tx.World, st, node) {
 				readmit = append(readmit, node)
+			} else {
+				overtaken = append(overtaken, model.Key(node))
 			}
 		}
 		if !slices.Equal(readmit, r.DRBD.Readmit) {
 			next, settings := *r, *r.DRBD
 			settings.Readmit, next.DRBD = readmit, &settings
+			tx.PutResource(&next)
+		}
+	}
+	for _, r := range replicas(tx, d.Name) {
+		// An offline node is not told, so that a failover does not change its instruction.
+		_, isReporting := drbdStatus(tx.World, r)
+		isOvertaken := isReporting && slices.Contains(overtaken, model.Key(r.Node))
+		if r.DRBD != nil && r.DRBD.IsOvertaken != isOvertaken {
+			next, settings := *r, *r.DRBD
+			settings.IsOvertaken, next.DRBD = isOvertaken, &settings
 			tx.PutResource(&next)
 		}
 	}

@@ -299,6 +299,8 @@ type ReplicaDRBD struct {
 	UnreliablePeers []int `json:",omitempty"`
 	// Readmit lists the nodes for link.DRBD.Readmit.
 	Readmit []string `json:",omitempty"`
+	// IsOvertaken is that of link.DRBD.
+	IsOvertaken bool `json:",omitempty"`
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration `json:",omitempty"`
 	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the

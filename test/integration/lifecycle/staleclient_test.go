@@ -56,3 +56,25 @@ func TestClientResumesIfNoOtherNodeTookOver(t *testing.T) {
 		c.ExpectAlerts()
 	})
 }
+
+func TestOvertakenClientIsDemotedIfTheResourceAsksForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 4)
+		defer c.Close()
+		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+			"DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary"}})
+		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
+		c.HoldOpen("n4")
+		c.Network.Partition("n4")
+		expectRole := func(want string) {
+			t.Helper()
+			time.Sleep(time.Minute) // simulated time
+			if st, _ := c.World().ResourceStatus.Get("data", "n4"); st.DRBD.Role != want {
+				t.Fatalf("n4 is %s, want %s", st.DRBD.Role, want)
+			}
+		}
+		expectRole("Primary")
+		c.WriteData("n1", "newer")
+		expectRole("Secondary")
+	})
+}

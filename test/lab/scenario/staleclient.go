@@ -33,7 +33,8 @@ func staleClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.awaitOnline(ctx, t)
 		write := "dd if=/dev/zero of=" + device + " bs=4k count=1 oflag=direct"
 		if isUnderLoad {
-			mustShell(ctx, t, client, "setsid -w sh -c 'while [ -e /run/holder ] && "+write+"; do :; done &' &>/dev/null")
+			mustShell(ctx, t, client,
+				"setsid -w sh -c 'while [ -e /run/holder ] && "+write+"; do :; done &' &>/dev/null")
 		}
 		connect(false)
 		awaitLost(client, 2)
@@ -53,7 +54,11 @@ func staleClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 			strings.Contains(out, "peer-disk:") {
 			t.Fatalf("the client has returned (under load: %t):\n%s", isUnderLoad, out)
 		}
-		mustShell(ctx, t, client, "drbdsetup secondary --force vol; "+release)
+		const option = "on-suspended-primary-outdated"
+		c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--"+option, "force-secondary")
+		c.awaitScript(ctx, t, client, "the demotion", "[ $(drbdsetup role vol) = Secondary ]")
+		c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--unset-"+option)
+		mustShell(ctx, t, client, release)
 		c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 		if got := deviceChecksum(ctx, t, disks[0], device); got != want {
 			t.Fatalf("the client has overwritten newer data (under load: %t)", isUnderLoad)

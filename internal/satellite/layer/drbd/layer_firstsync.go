@@ -21,7 +21,7 @@ import (
 var (
 	volumeLogLine = regexp.MustCompile(`drbd ([^ /]+)/(\d+) drbd\d+(?: [^ ]+)?: (.*)`)
 	// withoutHistory matches the UUIDs of a disk that has never completed a resync or left its first generation.
-	withoutHistory = regexp.MustCompile(`^self \w{16}:\w{16}:0{16}:0{16} bits:\d+ flags:([0-9A-F]+)`)
+	withoutHistory = regexp.MustCompile(`^self (\w{16}):(\w{16}):0{16}:0{16} bits:\d+ flags:([0-9A-F]+)`)
 )
 
 // uuidFlagInconsistent is UUID_FLAG_INCONSISTENT in the flags of a handshake.
@@ -40,7 +40,7 @@ func shortenedFirstSyncs(log string) map[diskID]bool {
 		case strings.HasPrefix(text, "attached to current UUID"):
 			delete(out, id)
 		case strings.HasPrefix(text, "self "):
-			isNew[id] = isNewDisk(text)
+			isNew[id] = awaitsFullSync(text)
 		case strings.HasPrefix(text, "Resync source provides bitmap") && isNew[id]:
 			out[id] = true
 		}
@@ -48,13 +48,17 @@ func shortenedFirstSyncs(log string) map[diskID]bool {
 	return out
 }
 
-func isNewDisk(handshake string) bool {
+// awaitsFullSync reports whether a handshake is that of a new disk that must receive all data. Only such a disk has a
+// bitmap UUID that is neither 0 nor its current one; see drbd.StartGIs. A day-0 sync uses another bitmap on purpose.
+func awaitsFullSync(handshake string) bool {
 	m := withoutHistory.FindStringSubmatch(handshake)
 	if m == nil {
 		return false
 	}
-	flags, _ := strconv.ParseUint(m[1], 16, 64)
-	return flags&uuidFlagInconsistent != 0
+	current, _ := drbd.ParseUUID(m[1])
+	bitmap, _ := drbd.ParseUUID(m[2])
+	flags, _ := strconv.ParseUint(m[3], 16, 64)
+	return flags&uuidFlagInconsistent != 0 && bitmap != 0 && bitmap.WithoutRoleBit() != current.WithoutRoleBit()
 }
 
 // firstSyncs holds what the kernel log says about first syncs.
@@ -76,6 +80,9 @@ func (l *Layer) findShortenedFirstSyncs(ctx context.Context, h hostio.Host, stat
 	l.mu.Lock()
 	isDue := !l.firstSyncs.isCurrent || len(l.firstSyncs.shortened) > 0
 	l.firstSyncs.isCurrent = true
+	if len(states) == 0 {
+		l.firstSyncs.shortened = nil
+	}
 	l.mu.Unlock()
 	if !isDue || len(states) == 0 {
 		return
@@ -96,14 +103,14 @@ func (l *Layer) findShortenedFirstSyncs(ctx context.Context, h hostio.Host, stat
 }
 
 // shortenedVolumes returns the volumes of a resource that must repeat their first sync. It forgets those that have
-// asked for a day-0 bitmap, or that have no disk any more.
+// no disk any more.
 func (l *Layer) shortenedVolumes(w *DesiredState) (volumes []int) {
 	me, _ := w.Resource.localNode()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, v := range w.Resource.Volumes {
 		id := diskID{w.Resource.Name, v.Number}
-		if me.Diskless || w.Meta[v.Number].HasDay0Bitmap {
+		if me.Diskless {
 			delete(l.firstSyncs.shortened, id)
 		}
 		if l.firstSyncs.shortened[id] {

@@ -20,11 +20,13 @@ func TestShortenedFirstSyncs(t *testing.T) {
 		log  string
 		want bool
 	}{
-		"shortened":      {attach + newDisk + provides, true},
-		"continued":      {attach + newDisk, false},
-		"attached since": {newDisk + provides + attach, false},
-		"later resync":   {uuids + "81E149A691A26F3A:0000000000000000 bits:2 flags:24\n" + provides, false},
-		"first disk":     {uuids + "0000000000000000:0000000000000000 bits:0 flags:120\n" + provides, false},
+		"shortened":        {attach + newDisk + provides, true},
+		"continued":        {attach + newDisk, false},
+		"attached since":   {newDisk + provides + attach, false},
+		"later resync":     {uuids + "81E149A691A26F3A:0000000000000000 bits:2 flags:24\n" + provides, false},
+		"day-0 sync":       {strings.Replace(newDisk, "AD1D313D53802DAC", "0000000000000000", 1) + provides, false},
+		"day-0 sync again": {strings.Replace(newDisk, "AD1D313D53802DAC", "E0BAD73A16B40C1C", 1) + provides, false},
+		"first disk":       {uuids + "0000000000000000:0000000000000000 bits:0 flags:120\n" + provides, false},
 	} {
 		if got := shortenedFirstSyncs(c.log)[diskID{"vol", 0}]; got != c.want {
 			t.Errorf("%s: got %t", name, got)

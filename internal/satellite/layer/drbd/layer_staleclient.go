@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
@@ -113,16 +114,41 @@ func staleClientRecord(n Node) []byte {
 func (p *planner) isolateStaleClients(r *Resource) (records []byte) {
 	me := p.localNode()
 	for _, n := range r.peers() {
-		isStale := slices.Contains(p.o.OvertakenPeers, n.NodeID) || bytes.Contains(p.o.File, staleClientRecord(n))
+		isRecorded := bytes.Contains(p.o.File, staleClientRecord(n))
+		isStale := isRecorded || slices.Contains(p.o.OvertakenPeers, n.NodeID)
 		if !isStale || !n.Diskless || me.Diskless || slices.Contains(p.w.Readmit, n.NodeID) {
 			continue
 		}
-		if p.o.State != nil && p.o.State.Connections[n.NodeID].Connection == drbd.Connected {
+		var l Link
+		if p.o.State != nil {
+			l = p.o.State.Connections[n.NodeID]
+		}
+		if l.Connection == drbd.Connected {
 			continue
+		}
+		// That acts sooner than drbdadm adjust, which also cannot replace several paths while they are connecting.
+		if l.Connection != "" && l.Connection != drbd.StandAlone && !isRecorded {
+			p.addCommand(provider.EffectModify, "isolate "+n.Name+", from which another node has taken over",
+				"drbdsetup", "disconnect", r.FullName(), strconv.Itoa(n.NodeID))
 		}
 		r.Connections = withIsolatedConnection(r.Connections, me, n, r.connection(me.Name, n.Name))
 		records = append(records, staleClientRecord(n)...)
 		p.out.StaleClients = append(p.out.StaleClients, n.Name)
+		p.out.Warnings = append(p.out.Warnings, fmt.Sprintf("%s is isolated, because another node has taken over "+
+			"from it. It connects again when it has told the controller that it is Secondary.", n.Name))
 	}
 	return records
+}
+
+// demoteStaleClient carries out on-suspended-primary-outdated=force-secondary. DRBD does so only in a handshake, which
+// the isolation prevents.
+func (p *planner) demoteStaleClient() error {
+	s := p.o.State
+	isRequested := slices.ContainsFunc(p.w.Resource.Options, func(o Option) bool {
+		return o.Name == "on-suspended-primary-outdated" && o.Value == "force-secondary"
+	})
+	if p.w.IsOvertaken && isRequested && s != nil && (s.Suspended.Quorum || s.Suspended.NoData) {
+		p.giveUpRole()
+	}
+	return nil
 }

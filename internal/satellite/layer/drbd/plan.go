@@ -83,8 +83,9 @@ type DesiredState struct {
 	CancelDiscard []int
 	// SwitchTLS is that of link.DRBD.
 	SwitchTLS *link.TLSSwitch
-	// Readmit is that of link.DRBD.
-	Readmit []int
+	// Readmit and IsOvertaken are those of link.DRBD.
+	Readmit     []int
+	IsOvertaken bool
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration
 	// HandlerWarnings name the handlers that were omitted, with the reasons.
@@ -280,10 +281,10 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.signalLostQuorum, p.endSeparation, p.detachShortenedSyncs, p.checkTLS,
-		p.prepareDisks, p.flushResyncs, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall,
-		p.disconnectForTLS, p.leaveDeletedPath, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers,
-		p.retryHandshakes} {
+	for _, stage := range []func() error{p.signalLostQuorum, p.endSeparation, p.demoteStaleClient,
+		p.detachShortenedSyncs, p.checkTLS, p.prepareDisks, p.flushResyncs, p.renderConfig, p.detach, p.reconnect,
+		p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS, p.leaveDeletedPath, p.apply, p.limitResyncs,
+		p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
