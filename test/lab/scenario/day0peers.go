@@ -22,7 +22,9 @@ sed 's/peer\[/\n&/g'`))
 func day0Peers(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, n1, n2, n3 := bringUpReplicated(ctx, t, l), l.Node(1), l.Node(2), l.Node(3)
 	v := sparseVolume{"vol", 640}
-	c.createEmpty(ctx, t, v, "n1", "n2", "n3")
+	c.defineResource(ctx, t, v.name, fmt.Sprint(v.sizeMiB, "M"), "drbd,storage")
+	c.runCLI(ctx, t, "resource-definition", "set-property", v.name, "DrbdOptions/ExactSize", "true")
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "n3", v.name, "--storage-pool", pool)
 	c.awaitDisks(ctx, t, v.name, upToDate, upToDate, upToDate)
 	v.logBitmapUUIDs(ctx, t, n1, "before the first write")
 	n2.PowerOff()
