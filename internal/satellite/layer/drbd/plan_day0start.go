@@ -28,16 +28,20 @@ func (p *planner) startDay0Bitmap(v Volume, c CreateGrant) error {
 		layout: layout, day0: c.Day0, drbdmeta: slices.Clip(p.metaCommand(v, "")[:6]),
 		dumpPath: filepath.Join(p.w.Dir, fmt.Sprintf(".%s.%d.md", p.w.Resource.FullName(), v.Number)),
 	}
-	step := provider.Step{Func: s.restore, Effect: provider.EffectCreate,
-		Why: fmt.Sprintf("set the initial generation identifiers of volume %d", v.Number)}
-	if c.KeepsData {
-		for _, n := range p.diskfulPeers() {
-			s.peers = append(s.peers, n.NodeID)
-		}
-		step.Func = day0Seed{start: s, blocks: p.o.Lower[v.Number].Blocks, exactKiB: v.SizeKiB}.write
-		step.Why = fmt.Sprintf("record the allocated blocks of volume %d in its DRBD metadata", v.Number)
+	if !c.KeepsData {
+		why := fmt.Sprintf("set the initial generation identifiers of volume %d", v.Number)
+		p.out.Steps = append(p.out.Steps,
+			provider.Step{Write: new(s.file()), Effect: provider.EffectCreate, RecordOnly: true, Why: why},
+			provider.Step{Cmd: new(s.command()), Effect: provider.EffectCreate, Why: why},
+			provider.Step{Remove: s.dumpPath, Effect: provider.EffectCreate, RecordOnly: true, Why: why})
+		return nil
 	}
-	p.out.Steps = append(p.out.Steps, step)
+	for _, n := range p.diskfulPeers() {
+		s.peers = append(s.peers, n.NodeID)
+	}
+	seed := day0Seed{start: s, blocks: p.o.Lower[v.Number].Blocks, exactKiB: v.SizeKiB}
+	p.out.Steps = append(p.out.Steps, provider.Step{Func: seed.write, Effect: provider.EffectCreate,
+		Why: fmt.Sprintf("record the allocated blocks of volume %d in its DRBD metadata", v.Number)})
 	return nil
 }
 
@@ -55,11 +59,17 @@ type day0Start struct {
 	dumpPath string
 }
 
+func (s day0Start) file() hostio.File { return hostio.File{Path: s.dumpPath, Data: s.dump()} }
+
+func (s day0Start) command() hostio.Cmd {
+	return hostio.Command(append(s.drbdmeta, "restore-md", s.dumpPath)...)
+}
+
 func (s day0Start) restore(ctx context.Context, h hostio.Host) error {
-	if err := h.WriteFile(ctx, hostio.File{Path: s.dumpPath, Data: s.dump()}); err != nil {
+	if err := h.WriteFile(ctx, s.file()); err != nil {
 		return err
 	}
-	_, err := hostio.RunChecked(ctx, h, hostio.Command(append(s.drbdmeta, "restore-md", s.dumpPath)...))
+	_, err := hostio.RunChecked(ctx, h, s.command())
 	return errors.Join(err, h.Remove(ctx, s.dumpPath))
 }
 
