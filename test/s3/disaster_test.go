@@ -79,7 +79,13 @@ func (h *host) backUpChains(s *server, volumes map[string][]byte) {
 			h.t.Fatalf("not incremental: %+v", b)
 		}
 	}
-	versions := s.versions(h.t)
+	// A backup is listed as soon as its manifest exists, and its claim is deleted after that.
+	var versions []minio.ObjectInfo
+	h.await("the deletion of the claims", func() bool {
+		versions = s.versions(h.t)
+		isClaim := func(o minio.ObjectInfo) bool { return strings.Contains(o.Key, ".claim-") }
+		return !slices.ContainsFunc(versions, isClaim)
+	})
 	for _, o := range versions {
 		stat, err := s.client.StatObject(h.t.Context(), "locked", o.Key, minio.StatObjectOptions{})
 		until, _ := time.Parse(time.RFC3339, stat.Metadata.Get("X-Amz-Object-Lock-Retain-Until-Date"))
