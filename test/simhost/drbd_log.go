@@ -1,7 +1,10 @@
 package simhost
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -66,4 +69,34 @@ func (r *drbdRes) logPrimaries() {
 		r.d.printk("%s: Committing cluster-wide state change %d (1ms)", r.name, id)
 	}
 	r.loggedView = &view
+}
+
+// logRoles logs the creation of resources, and the changes of their roles and of those of their peers.
+func (n *Network) logRoles() {
+	for _, d := range n.nodes {
+		for _, r := range d.sortedResources() {
+			r.logRoles()
+		}
+	}
+}
+
+func (r *drbdRes) logRoles() {
+	if r.loggedRoles == nil {
+		r.d.printk("%s: Starting worker thread (node-id %d)", r.name, r.nodeID)
+		r.loggedRoles = map[string]string{"": roleSecondary}
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.links)) {
+		l, role := r.links[id], "Unknown"
+		if peer := l.peer(); peer != nil {
+			role = peer.role()
+		}
+		if old := cmp.Or(r.loggedRoles[l.name], "Unknown"); old != role && l.name != "" {
+			r.d.printk("%s %s: peer( %s -> %s )", r.name, l.name, old, role)
+			r.loggedRoles[l.name] = role
+		}
+	}
+	if old := r.loggedRoles[""]; old != r.role() {
+		r.d.printk("%s: role( %s -> %s )", r.name, old, r.role())
+		r.loggedRoles[""] = r.role()
+	}
 }

@@ -125,6 +125,7 @@ func (n *Network) settle() {
 		if !changed {
 			n.recordViews()
 			n.logPrimaries()
+			n.logRoles()
 			n.saveAndEmit()
 			return
 		}

@@ -81,6 +81,8 @@ type drbdRes struct {
 	links         map[int]*drbdLink
 	// loggedView is the partition that the kernel log has shown last during a suspension for fencing.
 	loggedView *partitionView
+	// loggedRoles has the roles that the kernel log has shown last, by the name of the peer. The local node has none.
+	loggedRoles map[string]string
 }
 
 // drbdVol is a volume in the kernel.

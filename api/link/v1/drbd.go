@@ -37,9 +37,12 @@ type DRBD struct {
 	CancelDiscard []int `json:"retract,omitempty"`
 	// SwitchTLS is set while a connection of this node has to stay closed.
 	SwitchTLS *TLSSwitch `json:"switch_tls,omitempty"`
-	// Readmit lists the node IDs of the DRBDReport.StaleClients that may connect again.
+	// Isolate lists the node IDs of the DRBDReport.StaleClients and DRBDReport.CutOffDisks of all nodes. This node adds
+	// them to its own, unless it is connected to them and has quorum.
+	Isolate []int `json:"isolate,omitempty"`
+	// Readmit lists the node IDs of the DRBDReport.StaleClients and DRBDReport.CutOffDisks that may connect again.
 	Readmit []int `json:"readmit,omitempty"`
-	// IsOvertaken tells a diskless Primary that a disk lists it in DRBDReport.StaleClients, and may not readmit it.
+	// IsOvertaken tells a diskless Primary that a peer lists it in DRBDReport.StaleClients, and may not readmit it.
 	IsOvertaken bool `json:"is_overtaken,omitempty"`
 	// Arbitration answers DRBDReport.Separation. It has no effect unless I/O is still suspended.
 	Arbitration Arbitration `json:"arbitration,omitempty"`
@@ -273,6 +276,9 @@ type DRBDReport struct {
 	// StaleClients lists the diskless peers that the node isolates, because they were Primary when they were lost, and
 	// another node has been Primary since.
 	StaleClients []string `json:"stale_clients,omitempty"`
+	// CutOffDisks lists the diskful peers that the node isolates, because they have missed such a takeover and may
+	// still be connected to the former Primary.
+	CutOffDisks []string `json:"cut_off_disks,omitempty"`
 	// AwaitsPeer reports that the node cannot be promoted until one of DRBD.AwaitPeers has connected.
 	AwaitsPeer bool `json:"awaits_peer,omitempty"`
 	// Stalled reports that a handshake or resync makes no progress.

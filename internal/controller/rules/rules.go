@@ -30,7 +30,7 @@ func All() []engine.Rule {
 	return slices.Concat([]engine.Rule{
 		forEach("skip failed disks", affectedLiveDRBDDefinitions, skipFailedDisks),
 		forEach("arbitrate between two Primaries", affectedDRBDDefinitions, arbitratePrimaries),
-		forEach("readmit former Primaries", affectedDRBDDefinitions, readmitClients),
+		forEach("isolate former Primaries", affectedDRBDDefinitions, reviewTakeovers),
 		forEach("track unseen writes", affectedLiveDRBDDefinitions, trackUnseenWrites),
 		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{

@@ -297,7 +297,8 @@ type ReplicaDRBD struct {
 	InitialSync InitialSync `json:",omitzero"`
 	// UnreliablePeers is that of link.DRBD.
 	UnreliablePeers []int `json:",omitempty"`
-	// Readmit lists the nodes for link.DRBD.Readmit.
+	// Isolate and Readmit list the nodes for the fields of link.DRBD.
+	Isolate []string `json:",omitempty"`
 	Readmit []string `json:",omitempty"`
 	// IsOvertaken is that of link.DRBD.
 	IsOvertaken bool `json:",omitempty"`

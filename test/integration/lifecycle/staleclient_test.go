@@ -78,3 +78,118 @@ func TestOvertakenClientIsDemotedIfTheResourceAsksForIt(t *testing.T) {
 		expectRole("Secondary")
 	})
 }
+
+// withClientInUse returns a cluster in which the diskless n4 is Primary, and n1 to n3 have the disks.
+func withClientInUse(t *testing.T) *clustertest.Cluster {
+	t.Helper()
+	c, _ := clustertest.WithThreeReplicas(t, 4)
+	c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
+	c.HoldOpen("n4")
+	return c
+}
+
+// expectNewerDataIsSafe checks that n4 cannot write, and that the disks in the list have the data of the takeover.
+func expectNewerDataIsSafe(t *testing.T, c *clustertest.Cluster, disks ...string) {
+	t.Helper()
+	time.Sleep(time.Minute) // simulated time
+	if c.Node("n4").Machine.WriteContent(clustertest.DRBDDevice, simhost.KeyUserData, "stale") == nil {
+		t.Fatal("the former Primary can write")
+	}
+	c.ExpectReads("newer", disks...)
+	c.WriteData(disks[0], "newer")
+}
+
+func releaseClient(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	if err := c.Node("n4").Machine.Release(clustertest.DRBDDevice); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(2 * time.Minute) // simulated time
+}
+
+func TestClientCannotReturnThroughTheDiskThatWasCutOffWithIt(t *testing.T) {
+	for _, fault := range []string{"none", "controller down", "satellite down", "client deleted"} {
+		t.Run(fault, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := withClientInUse(t)
+				defer c.Close()
+				if fault == "controller down" {
+					c.StopController()
+				}
+				if fault == "satellite down" || fault == "client deleted" {
+					c.Node("n3").Stop()
+				}
+				c.Network.Partition("n3", "n4")
+				time.Sleep(time.Minute) // simulated time
+				c.WriteData("n1", "newer")
+				time.Sleep(time.Minute)
+				if fault == "client deleted" {
+					c.Node("n4").Stop()
+					time.Sleep(time.Minute)
+					c.Call("DELETE", "/v1/resource-definitions/data/resources/n4", nil)
+					time.Sleep(time.Minute)
+				}
+				c.Network.HealAll()
+				expectNewerDataIsSafe(t, c, "n1", "n2")
+				switch fault {
+				case "controller down":
+					c.StartController()
+				case "satellite down":
+					c.Node("n3").Start(c.Logger())
+				case "client deleted":
+					c.Node("n3").Start(c.Logger())
+					expectNewerDataIsSafe(t, c, "n1", "n2")
+					releaseClient(t, c)
+					c.Node("n4").Start(c.Logger())
+					time.Sleep(2 * time.Minute)
+					c.ExpectReads("newer", "n3")
+					c.ExpectAlerts("The deletion of data failed.") // n3 has reported that it is in use
+					return
+				}
+				expectNewerDataIsSafe(t, c, "n3")
+				releaseClient(t, c)
+				c.ExpectReads("newer", "n4")
+				c.ExpectAlerts()
+			})
+		})
+	}
+}
+
+func TestDiskReturnsAlthoughTheFormerPrimaryStaysDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withClientInUse(t)
+		defer c.Close()
+		c.PowerOff("n3", "n4")
+		time.Sleep(time.Minute) // simulated time
+		c.WriteData("n1", "newer")
+		time.Sleep(time.Minute)
+		c.PowerOn("n3")
+		time.Sleep(time.Minute)
+		c.PowerOff("n1")
+		time.Sleep(time.Minute)
+		c.ExpectReads("newer", "n3")
+	})
+}
+
+func TestTakeoverWhileNoSatelliteRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withClientInUse(t)
+		defer c.Close()
+		disks := []string{"n1", "n2", "n3"}
+		for _, node := range disks {
+			c.Node(node).Stop()
+		}
+		c.Network.Partition("n4")
+		time.Sleep(time.Minute) // simulated time
+		c.WriteData("n1", "newer")
+		for _, node := range disks {
+			c.Node(node).Start(c.Logger())
+		}
+		time.Sleep(time.Minute)
+		c.Network.HealAll()
+		expectNewerDataIsSafe(t, c, disks...)
+		releaseClient(t, c)
+		c.ExpectReads("newer", "n4")
+		c.ExpectAlerts()
+	})
+}

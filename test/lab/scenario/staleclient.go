@@ -72,3 +72,71 @@ func staleClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	}
 }
+
+// zoneReturns cuts off a zone with a diskless Primary and one disk, which stay connected to each other. The majority
+// uses the volume and closes it. When the zone returns, the suspended writes must not reach the newer data.
+func zoneReturns(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, client, majority := bringUpZones(ctx, t, l), l.Node(4), l.Node(2)
+	names := []string{"idle", "busy", "untouched"}
+	devices, sums := map[string]string{}, map[string]string{}
+	for _, name := range names {
+		c.createZonal(ctx, t, name, "n2", "n3")
+		c.runCLI(ctx, t, "resource-definition", "drbd-options", name, "--on-no-data-accessible", "suspend-io",
+			"--on-no-quorum", "suspend-io")
+		c.runCLI(ctx, t, "resource", "make-available", "n4", name)
+		devices[name] = c.device(ctx, t, client, name)
+		mustShell(ctx, t, client, "setsid sleep infinity <>"+devices[name]+" >/dev/null 2>&1 &")
+		overwrite(ctx, t, client, devices[name])
+	}
+	c.awaitOutput(ctx, t, "any one zone (3 resources)", "status")
+	write := func(name string) string { return "dd if=/dev/zero of=" + devices[name] + " bs=4k count=1 oflag=direct" }
+	mustShell(ctx, t, client, "setsid -w sh -c 'while "+write("busy")+"; do :; done &' &>/dev/null")
+	setPartition(ctx, t, l, "add")
+	c.await(ctx, t, "the client to give up the other zones and its quorum", func() (bool, string) {
+		out, _ := client.Shell(ctx, "drbdsetup events2 --now")
+		return strings.Count(out, "quorum:no") >= len(names) && !strings.Contains(out, "n2 connection:Connected"), out
+	})
+	for _, name := range names {
+		mustShell(ctx, t, client, "setsid -w sh -c '"+write(name)+" && touch /run/written-"+name+" &' &>/dev/null")
+	}
+	useInMajority := func(name string) {
+		c.awaitScript(ctx, t, majority, "the takeover", "drbdsetup primary "+name)
+		sums[name] = overwrite(ctx, t, majority, devices[name])
+		mustShell(ctx, t, majority, "drbdsetup secondary "+name)
+	}
+	useInMajority("busy")
+	// The satellites miss the second takeover, and have to find it in the kernel log.
+	for _, n := range []*vm.Node{l.Node(1), majority} {
+		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
+	}
+	useInMajority("idle")
+	for _, n := range []*vm.Node{l.Node(1), majority} {
+		noError(t, n.StartSatellite(ctx))
+	}
+	for name := range sums {
+		c.awaitScript(ctx, t, majority, "the isolation of the zone",
+			"grep -c 'is isolated' /var/lib/linstor.d/"+name+".res | grep -x 2")
+	}
+	setPartition(ctx, t, l, "del")
+	c.awaitScript(ctx, t, client, "the write to the volume without a takeover", "[ -e /run/written-untouched ]")
+	for name := range sums {
+		c.awaitScript(ctx, t, l.Node(3), "the resync of "+name, "drbdsetup status "+name+" | tee /dev/stderr | "+
+			"grep -c 'disk:UpToDate' | grep -x 2")
+	}
+	// There is no event to wait for. That is more than two attempts of DRBD to connect.
+	mustShell(ctx, t, client, "sleep 25")
+	for name, sum := range sums {
+		if out := mustShell(ctx, t, client, "ls /run"); strings.Contains(out, "written-"+name) {
+			t.Fatalf("the client has resumed its write to %s", name)
+		}
+		c.takeOver(ctx, t, l.Node(3), name, sum) // the old instance does not keep others from using it
+		mustShell(ctx, t, l.Node(3), "drbdsetup secondary "+name)
+		mustShell(ctx, t, client, "drbdsetup secondary --force "+name)
+	}
+	mustShell(ctx, t, client, "pkill -x sleep")
+	for name := range sums {
+		c.awaitDisks(ctx, t, name, diskless, upToDate, upToDate, diskless)
+		c.awaitScript(ctx, t, client, "the client to be usable", "head -c 4K "+devices[name]+" >/dev/null")
+	}
+	c.checkBackingDevices(ctx, t, sums, 4)
+}

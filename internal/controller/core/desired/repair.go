@@ -24,7 +24,7 @@ func addRepairRequests(w *model.World, r *model.Resource, out *link.DRBD) {
 	if r.DRBD.Restart && r.DRBD.RepairRequested != nil {
 		out.Restart = r.DRBD.RepairRequested.UnixNano()
 	}
-	out.Readmit, out.IsOvertaken = ids(r.DRBD.Readmit), r.DRBD.IsOvertaken
+	out.Isolate, out.Readmit, out.IsOvertaken = ids(r.DRBD.Isolate), ids(r.DRBD.Readmit), r.DRBD.IsOvertaken
 	out.MarkUpToDate, out.Arbitration = r.DRBD.MarkUpToDate, r.DRBD.Arbitration
 	out.Reconnect, out.Discard, out.CancelDiscard = ids(r.DRBD.Reconnect), ids(r.DRBD.Discard),
 		ids(r.DRBD.RetractDiscard)

@@ -48,6 +48,8 @@ type Layer struct {
 	firstSyncs     firstSyncs
 	// roles is keyed by resource name.
 	roles map[string]roleHistory
+	// hasReplayedRoles is unset until roles has the changes from before the current event stream.
+	hasReplayedRoles bool
 	// lostDay0Bitmaps contains the volumes for which link.DRBDVolumeReport.Day0BitmapLost is set.
 	lostDay0Bitmaps map[markedVolume]bool
 	// lostMarks and resyncStamps are keyed by resource name. The latter is nil while no events are received.

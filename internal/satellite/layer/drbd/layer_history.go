@@ -35,7 +35,7 @@ func (l *Layer) observeHistory(line string) {
 func (l *Layer) setWatching(isWatching bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.resyncStamps = nil
+	l.resyncStamps, l.hasReplayedRoles = nil, false
 	if isWatching {
 		l.resyncStamps = map[string]string{}
 	}

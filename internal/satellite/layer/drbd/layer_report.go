@@ -158,6 +158,7 @@ func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 		AwaitsPeer:       plan.AwaitsPeer,
 		Separation:       plan.Separation,
 		StaleClients:     plan.StaleClients,
+		CutOffDisks:      plan.CutOffDisks,
 		Forgotten:        completedForgetRequests(v.in.Resource, v.o, v.w),
 	}
 	if plan.ConfigApplied {

@@ -83,9 +83,9 @@ type DesiredState struct {
 	CancelDiscard []int
 	// SwitchTLS is that of link.DRBD.
 	SwitchTLS *link.TLSSwitch
-	// Readmit and IsOvertaken are those of link.DRBD.
-	Readmit     []int
-	IsOvertaken bool
+	// Isolate, Readmit and IsOvertaken are those of link.DRBD.
+	Isolate, Readmit []int
+	IsOvertaken      bool
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration
 	// HandlerWarnings name the handlers that were omitted, with the reasons.
@@ -216,8 +216,8 @@ type Outcome struct {
 	RescanAfter time.Duration
 	// AwaitsPeer is that of link.DRBDReport.
 	AwaitsPeer bool
-	// StaleClients is that of link.DRBDReport.
-	StaleClients []string
+	// StaleClients and CutOffDisks are those of link.DRBDReport.
+	StaleClients, CutOffDisks []string
 	// Separation is that of link.DRBDReport.
 	Separation *link.Separation
 	// IsUnverified reports that a disk may have lost blocks in a crash without DRBD knowing.
@@ -345,7 +345,7 @@ func (p *planner) renderConfig() error {
 	p.outlastDisks(&r)
 	p.keepPeersIsolated(&r)
 	p.bypassMissingProxy(&r)
-	records := p.isolateStaleClients(&r)
+	records := p.isolateAfterTakeover(&r)
 	records = append(records, p.applyTLSModes(&r)...)
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
