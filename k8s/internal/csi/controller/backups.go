@@ -196,8 +196,12 @@ func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote st
 	if err != nil {
 		return "", b, err
 	}
-	if all = slices.DeleteFunc(all, func(b v1.Backup) bool { return b.Released }); len(all) == 0 {
+	if len(all) == 0 {
 		return "", b, status.Errorf(codes.NotFound, "snapshot %s not found, and there is no backup of that name", h)
+	}
+	if all = slices.DeleteFunc(all, func(b v1.Backup) bool { return b.Released }); len(all) == 0 {
+		return "", b, status.Errorf(codes.NotFound, "backup %s was released when its VolumeSnapshot was deleted, and "+
+			"can disappear at any time; choose one that 'kubectl linstor backup list %s' shows as Success", h, remote)
 	}
 	return remote, all[max(slices.IndexFunc(all, func(b v1.Backup) bool { return !hasFailed(b) }), 0)], nil
 }
