@@ -83,6 +83,10 @@ func TestRetentionAndRestoreOnNewCluster(t *testing.T) {
 		}
 	}
 	// The first chain has been freed. The second is kept, although its full backup has been deleted.
+	fromReleased := newRequest("pvc-3", "n1", encrypted)
+	fromReleased.VolumeContentSource = snapshotSource(ids[7])
+	_, restoreErr := old.CreateVolume(ctx, fromReleased)
+	old.expectError(restoreErr, codes.NotFound, "was released when its VolumeSnapshot was deleted")
 	keys := strings.Join(old.sim.Bucket.Keys(), " ") + " "
 	for i := range ids {
 		if got := strings.Contains(keys, fmt.Sprint("^snapshot-", i, " ")); got != (i >= 7) {
