@@ -20,6 +20,7 @@ func reviewTakeovers(tx *model.Tx, d *model.Definition) {
 			clients, disks = append(clients, st.DRBD.StaleClients...), append(disks, st.DRBD.CutOffDisks...)
 		}
 	}
+	clients = append(clients, trackExcludedClients(tx, d, clients)...)
 	clients = slices.DeleteFunc(clients, func(node string) bool { return mayClientReturn(tx.World, d, node) })
 	disks = slices.DeleteFunc(disks, func(node string) bool { return mayDiskReturn(tx.World, d, node, clients) })
 	isolated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(clients, disks))))
@@ -33,6 +34,36 @@ func reviewTakeovers(tx *model.Tx, d *model.Definition) {
 		}
 		putTakeoverDecision(tx, r, isolate, readmit, isReporting && namesNode(clients, r.Node))
 	}
+}
+
+// trackExcludedClients updates WasOvertakenWhileExcluded, and returns the marked nodes that the peers know again.
+func trackExcludedClients(tx *model.Tx, d *model.Definition, reported []string) (nodes []string) {
+	all := replicas(tx, d.Name)
+	hasPrimary := slices.ContainsFunc(all, func(r *model.Resource) bool {
+		st, isReporting := drbdStatus(tx.World, r)
+		return isReporting && st.DRBD.Role == drbd.RolePrimary && !membership.IsExcluded(r)
+	})
+	for _, r := range all {
+		if r.DRBD == nil {
+			continue
+		}
+		st, isReporting := drbdStatus(tx.World, r)
+		wasPrimary := st != nil && st.DRBD != nil && st.DRBD.Role == drbd.RolePrimary
+		isOvertaken := namesNode(reported, r.Node) || (wasPrimary && hasPrimary && membership.IsDiskless(r))
+		isMarked := r.DRBD.WasOvertakenWhileExcluded || (isOvertaken && membership.IsExcluded(r))
+		if isReporting && !wasPrimary {
+			isMarked = false
+		}
+		if isMarked != r.DRBD.WasOvertakenWhileExcluded {
+			next, settings := *r, *r.DRBD
+			settings.WasOvertakenWhileExcluded, next.DRBD = isMarked, &settings
+			tx.PutResource(&next)
+		}
+		if isMarked && membership.IsInPeerConfig(r) {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
 }
 
 func putTakeoverDecision(tx *model.Tx, r *model.Resource, isolate, readmit []string, isOvertaken bool) {
@@ -88,12 +119,13 @@ func mayDiskReturn(w *model.World, d *model.Definition, disk string, staleClient
 	if !isLive {
 		return false
 	}
-	isolatesAll := st.DRBD.ConfigApplied && len(withoutNodes(staleClients, st.DRBD.StaleClients...)) == 0
+	isolated := slices.Concat(st.DRBD.StaleClients, st.DRBD.CutOffDisks) // a client may be getting a disk
+	isolatesAll := st.DRBD.ConfigApplied && len(withoutNodes(staleClients, isolated...)) == 0
 	if len(staleClients) > 0 && !isolatesAll {
 		return false
 	}
 	return !slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
 		peer, exists := w.Resources.Get(d.Name, l.Peer)
-		return l.Role == drbd.RolePrimary && (!exists || !membership.IsInPeerConfig(peer))
+		return !exists || !membership.IsInPeerConfig(peer)
 	})
 }

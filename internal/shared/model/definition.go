@@ -302,6 +302,9 @@ type ReplicaDRBD struct {
 	Readmit []string `json:",omitempty"`
 	// IsOvertaken is that of link.DRBD.
 	IsOvertaken bool `json:",omitempty"`
+	// WasOvertakenWhileExcluded remembers a takeover for the peers, which forget a replica that is being deleted. It
+	// matters if the deletion is canceled, and ends when the node reports that it is Secondary.
+	WasOvertakenWhileExcluded bool `json:",omitempty"`
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration `json:",omitempty"`
 	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the

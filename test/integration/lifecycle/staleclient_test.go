@@ -1,6 +1,7 @@
 package lifecycle_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,51 +109,80 @@ func releaseClient(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestClientCannotReturnThroughTheDiskThatWasCutOffWithIt(t *testing.T) {
-	for _, fault := range []string{"none", "controller down", "satellite down", "client deleted"} {
-		t.Run(fault, func(t *testing.T) {
+	for name, fault := range map[string]struct{ begin, end func(*clustertest.Cluster) }{
+		"no other fault": {func(*clustertest.Cluster) {}, func(*clustertest.Cluster) {}},
+		"controller down": {func(c *clustertest.Cluster) { c.StopController() },
+			func(c *clustertest.Cluster) { c.StartController() }},
+		"satellite down": {func(c *clustertest.Cluster) { c.Node("n3").Stop() },
+			func(c *clustertest.Cluster) { c.Node("n3").Start(c.Logger()) }},
+	} {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := withClientInUse(t)
 				defer c.Close()
-				if fault == "controller down" {
-					c.StopController()
-				}
-				if fault == "satellite down" || fault == "client deleted" {
-					c.Node("n3").Stop()
-				}
+				fault.begin(c)
 				c.Network.Partition("n3", "n4")
-				time.Sleep(time.Minute) // simulated time
-				c.WriteData("n1", "newer")
-				time.Sleep(time.Minute)
-				if fault == "client deleted" {
-					c.Node("n4").Stop()
-					time.Sleep(time.Minute)
-					c.Call("DELETE", "/v1/resource-definitions/data/resources/n4", nil)
-					time.Sleep(time.Minute)
-				}
+				takeOverOnFirstNode(c)
 				c.Network.HealAll()
 				expectNewerDataIsSafe(t, c, "n1", "n2")
-				switch fault {
-				case "controller down":
-					c.StartController()
-				case "satellite down":
-					c.Node("n3").Start(c.Logger())
-				case "client deleted":
-					c.Node("n3").Start(c.Logger())
-					expectNewerDataIsSafe(t, c, "n1", "n2")
-					releaseClient(t, c)
-					c.Node("n4").Start(c.Logger())
-					time.Sleep(2 * time.Minute)
-					c.ExpectReads("newer", "n3")
-					c.ExpectAlerts("The deletion of data failed.") // n3 has reported that it is in use
-					return
-				}
+				fault.end(c)
 				expectNewerDataIsSafe(t, c, "n3")
+				if a, _ := c.AlertAbout("Replication links are down"); !strings.Contains(a.Cause, "taken over") {
+					t.Errorf("the alert does not give the reason: %+v", a)
+				}
 				releaseClient(t, c)
 				c.ExpectReads("newer", "n4")
 				c.ExpectAlerts()
 			})
 		})
 	}
+}
+
+func takeOverOnFirstNode(c *clustertest.Cluster) {
+	time.Sleep(time.Minute) // simulated time
+	c.WriteData("n1", "newer")
+	time.Sleep(time.Minute)
+}
+
+// Kubernetes deletes the replica of a lost client before it starts the pod elsewhere.
+func TestClientThatWasRemovedBeforeTheTakeover(t *testing.T) {
+	for _, path := range []string{"/v1/resource-definitions/data/resources/n4", "/v1/nodes/n4/lost"} {
+		t.Run(path, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := withClientInUse(t)
+				defer c.Close()
+				c.Node("n3").Stop()
+				c.Node("n4").Stop()
+				c.Network.Partition("n3", "n4")
+				time.Sleep(time.Minute) // simulated time
+				c.Call("DELETE", path, nil)
+				takeOverOnFirstNode(c)
+				if st, _ := c.World().ResourceStatus.Get("data", "n1"); len(st.DRBD.Links) != 2 {
+					t.Fatalf("n1 still has n4 as a peer: %+v", st.DRBD.Links)
+				}
+				c.Network.HealAll()
+				expectNewerDataIsSafe(t, c, "n1", "n2")
+				c.Node("n3").Start(c.Logger())
+				expectNewerDataIsSafe(t, c, "n3", "n1")
+				c.Node("n4").Start(c.Logger())
+				expectNewerDataIsSafe(t, c, "n2", "n3")
+			})
+		})
+	}
+}
+
+func TestFormerPrimaryStaysIsolatedIfItGetsADisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withClientInUse(t)
+		defer c.Close()
+		c.Network.Partition("n4")
+		takeOverOnFirstNode(c)
+		c.Network.HealAll()
+		c.Call("PUT", "/v1/resource-definitions/data/resources/n4/toggle-disk/diskful/pool", nil)
+		expectNewerDataIsSafe(t, c, "n1", "n2", "n3")
+		releaseClient(t, c)
+		c.ExpectReads("newer", "n4")
+	})
 }
 
 func TestDiskReturnsAlthoughTheFormerPrimaryStaysDown(t *testing.T) {

@@ -77,7 +77,7 @@ func staleClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 // uses the volume and closes it. When the zone returns, the suspended writes must not reach the newer data.
 func zoneReturns(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, client, majority := bringUpZones(ctx, t, l), l.Node(4), l.Node(2)
-	names := []string{"idle", "busy", "untouched"}
+	names := []string{"idle", "busy", "detached", "untouched"}
 	devices, sums := map[string]string{}, map[string]string{}
 	for _, name := range names {
 		c.createZonal(ctx, t, name, "n2", "n3")
@@ -88,7 +88,7 @@ func zoneReturns(ctx context.Context, t *testing.T, l *vm.Lab) {
 		mustShell(ctx, t, client, "setsid sleep infinity <>"+devices[name]+" >/dev/null 2>&1 &")
 		overwrite(ctx, t, client, devices[name])
 	}
-	c.awaitOutput(ctx, t, "any one zone (3 resources)", "status")
+	c.awaitOutput(ctx, t, "any one zone (4 resources)", "status")
 	write := func(name string) string { return "dd if=/dev/zero of=" + devices[name] + " bs=4k count=1 oflag=direct" }
 	mustShell(ctx, t, client, "setsid -w sh -c 'while "+write("busy")+"; do :; done &' &>/dev/null")
 	setPartition(ctx, t, l, "add")
@@ -105,7 +105,10 @@ func zoneReturns(ctx context.Context, t *testing.T, l *vm.Lab) {
 		mustShell(ctx, t, majority, "drbdsetup secondary "+name)
 	}
 	useInMajority("busy")
-	// The satellites miss the second takeover, and have to find it in the kernel log.
+	c.outputOf(ctx, "resource", "delete", "n4", "detached", "--async") // as Kubernetes does first
+	c.awaitNoPeer(ctx, t, majority, "detached", "n4")
+	useInMajority("detached")
+	// The satellites miss the last takeover, and have to find it in the kernel log.
 	for _, n := range []*vm.Node{l.Node(1), majority} {
 		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
@@ -115,7 +118,7 @@ func zoneReturns(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	for name := range sums {
 		c.awaitScript(ctx, t, majority, "the isolation of the zone",
-			"grep -c 'is isolated' /var/lib/linstor.d/"+name+".res | grep -x 2")
+			"grep 'has missed a takeover' /var/lib/linstor.d/"+name+".res")
 	}
 	setPartition(ctx, t, l, "del")
 	c.awaitScript(ctx, t, client, "the write to the volume without a takeover", "[ -e /run/written-untouched ]")
@@ -134,9 +137,9 @@ func zoneReturns(ctx context.Context, t *testing.T, l *vm.Lab) {
 		mustShell(ctx, t, client, "drbdsetup secondary --force "+name)
 	}
 	mustShell(ctx, t, client, "pkill -x sleep")
-	for name := range sums {
+	for _, name := range []string{"idle", "busy"} {
 		c.awaitDisks(ctx, t, name, diskless, upToDate, upToDate, diskless)
 		c.awaitScript(ctx, t, client, "the client to be usable", "head -c 4K "+devices[name]+" >/dev/null")
 	}
-	c.checkBackingDevices(ctx, t, sums, 4)
+	c.checkBackingDevices(ctx, t, sums, 6)
 }

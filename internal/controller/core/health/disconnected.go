@@ -46,11 +46,27 @@ func (f *Collector) addDisconnected(d *model.Definition, h Health) {
 		Message:    "Replication links are down on " + describe.List(h.Disconnected) + ".",
 		Cause:      "the nodes are online, but DRBD cannot connect them",
 		Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
-	if isolation, ok := h.isolationOfStaleData(f.World); ok {
+	isolation, isIsolated := h.isolationOfStaleData(f.World)
+	if !isIsolated {
+		isolation, isIsolated = h.isolationAfterTakeover(f.World)
+	}
+	if isIsolated {
 		alert.Cause = describe.List(isolation.Nodes) + " must not connect: " + isolation.Cause
 		alert.Correction, alert.Command = isolation.Fix, "holdfast explain resource "+d.Name
 	}
 	f.Add("disconnected "+alert.Message+alert.Cause, d.Name, func() v1.Alert { return alert })
+}
+
+// isolationAfterTakeover returns such an isolation if it concerns an online node.
+func (h Health) isolationAfterTakeover(w *model.World) (replica.Isolation, bool) {
+	for _, m := range h.members {
+		for _, isolation := range replica.TakeoverIsolations(w, m.Resource) {
+			if slices.ContainsFunc(isolation.Nodes, w.Online) {
+				return isolation, true
+			}
+		}
+	}
+	return replica.Isolation{}, false
 }
 
 // isolationOfStaleData returns an isolation if all missing connections are withheld from possibly stale data. If any

@@ -30,6 +30,22 @@ func Isolations(w *model.World, r *model.Resource) []Isolation {
 			out = append(out, isolation)
 		}
 	}
+	return append(out, TakeoverIsolations(w, r)...)
+}
+
+// TakeoverIsolations returns the isolations that the node of r reports after a takeover from a diskless Primary.
+func TakeoverIsolations(w *model.World, r *model.Resource) (out []Isolation) {
+	st, isLive := LiveDRBDStatus(w, r.Definition, r.Node)
+	if !isLive {
+		return nil
+	}
+	for _, isolation := range []Isolation{{Nodes: st.DRBD.StaleClients, Reason: membership.PeerWasOvertaken},
+		{Nodes: st.DRBD.CutOffDisks, Reason: membership.PeerMissedTakeover}} {
+		if len(isolation.Nodes) > 0 {
+			isolation.Cause, isolation.Fix = isolation.Reason.Explain("")
+			out = append(out, isolation)
+		}
+	}
 	return out
 }
 

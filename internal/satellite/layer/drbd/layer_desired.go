@@ -66,15 +66,7 @@ func buildDesiredState(in layer.Input, scanned *scanResult, found *probeResult, 
 		Restart:       d.Restart != 0,
 		ForceUpToDate: d.MarkUpToDate,
 		Meta:          map[int]DesiredMetadata{},
-		Resource: Resource{
-			Name:        r.Name,
-			Secret:      d.Secret,
-			Options:     convertOptions(d.Options),
-			Net:         convertOptions(d.Net),
-			Disk:        convertOptions(d.Disk),
-			Connections: convertConnections(d.Connections),
-			Proxy:       convertProxy(d.Proxy),
-		},
+		Resource:      convertSettings(r.Name, d),
 	}
 	w.Resource.Handlers, w.HandlerWarnings = filterHandlers(convertOptions(d.Handlers), scanned.handlers)
 	me, member := memberOf(r, scanned.uname)
@@ -107,6 +99,19 @@ func buildDesiredState(in layer.Input, scanned *scanResult, found *probeResult, 
 	w.Resource.extendPromotionTimeout()
 	w.Resource.preventOpening(r, scanned.states[r.Name], found.stopTimeLeft == 0)
 	return w, nil
+}
+
+// convertSettings returns a resource without its nodes, volumes and handlers.
+func convertSettings(name string, d *link.DRBD) Resource {
+	return Resource{
+		Name:        name,
+		Secret:      d.Secret,
+		Options:     convertOptions(d.Options),
+		Net:         convertOptions(d.Net),
+		Disk:        convertOptions(d.Disk),
+		Connections: convertConnections(d.Connections),
+		Proxy:       convertProxy(d.Proxy),
+	}
 }
 
 // pendingVolumes returns the volumes that are being added to a running resource and whose disks have not been

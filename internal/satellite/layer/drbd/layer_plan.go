@@ -51,6 +51,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		waiting = l.withdrawBlankVolumes(in.Resource, &desired, &o)
 		o.ShortenedFirstSyncs = l.shortenedVolumes(&desired)
 		o.OvertakenPeers = l.overtakenPeers(in.Resource.Name, desired.Readmit)
+		o.LostPrimaries = l.lostPrimaries(in.Resource.Name)
 	}
 	out, err := Plan(desired, o)
 	if err != nil {

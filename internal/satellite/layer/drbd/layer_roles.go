@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -98,6 +99,12 @@ func (l *Layer) overtakenPeers(resource string, readmitted []int) (ids []int) {
 		}
 	}
 	return ids
+}
+
+func (l *Layer) lostPrimaries(resource string) []int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Sorted(maps.Keys(l.roles[resource].lost))
 }
 
 // roleMessage matches a change of the local role, or of that of the named peer. A refused change starts with "Failed:".

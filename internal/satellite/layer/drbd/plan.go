@@ -160,6 +160,8 @@ type ObservedState struct {
 	Stalls []Stall
 	// OvertakenPeers lists the node IDs of the lost Primaries after which another node has become Primary.
 	OvertakenPeers []int
+	// LostPrimaries lists the node IDs of all peers that were Primary when their connection ended.
+	LostPrimaries []int
 	// ShortenedFirstSyncs lists the volumes whose disks have used another bitmap for their first sync.
 	ShortenedFirstSyncs []int
 	// Primaries is the history of the roles.

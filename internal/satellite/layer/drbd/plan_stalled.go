@@ -145,7 +145,7 @@ func (p *planner) reconnectSuspended() error {
 		}
 	}
 	for _, n := range linked {
-		if s.Connections[n.NodeID].Connection == drbd.StandAlone {
+		if s.Connections[n.NodeID].Connection == drbd.StandAlone && !p.hasTakeoverRecord(n) {
 			p.addCommand(provider.EffectModify, "reconnect to "+n.Name+" so that I/O can resume", "drbdsetup",
 				"connect", p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
 		}

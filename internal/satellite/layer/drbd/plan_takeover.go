@@ -3,6 +3,7 @@ package drbd
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -19,39 +20,81 @@ import (
 // A disk that was cut off together with it has seen nothing, and would fetch the newer data for it. Such disks are
 // isolated too, until the controller has had them isolate the former Primary.
 
-// takeoverRecord keeps a peer isolated across restarts of the satellite and of the node.
-func takeoverRecord(n Node) []byte {
-	if n.Diskless {
-		return fmt.Appendf(nil, "# Node ID %d is isolated, because another node has taken over from it.\n", n.NodeID)
-	}
+// clientRecord and diskRecord keep a peer isolated across restarts of the satellite and of the node.
+func clientRecord(n Node) []byte {
+	return fmt.Appendf(nil, "# Node ID %d is isolated, because another node has taken over from it.\n", n.NodeID)
+}
+
+func diskRecord(n Node) []byte {
 	return fmt.Appendf(nil, "# Node ID %d is isolated, because it has missed a takeover.\n", n.NodeID)
+}
+
+func (p *planner) hasTakeoverRecord(n Node) bool {
+	return bytes.Contains(p.o.File, clientRecord(n)) || bytes.Contains(p.o.File, diskRecord(n))
 }
 
 // isolateAfterTakeover isolates the diskless peers that were overtaken and the disks that have missed it, and returns
 // their records.
 func (p *planner) isolateAfterTakeover(r *Resource) (records []byte) {
-	me := p.localNode()
-	isNewTakeover := slices.ContainsFunc(r.linkedPeers(), func(n Node) bool {
-		return n.Diskless && slices.Contains(p.o.OvertakenPeers, n.NodeID) && !p.hasTakeoverRecord(n) &&
-			p.linkTo(n).Connection != drbd.Connected
-	})
+	p.disconnectRemovedPrimaries()
+	me, isNewTakeover := p.localNode(), p.isNewTakeover()
 	for _, n := range r.linkedPeers() {
 		if !p.mustIsolate(n, isNewTakeover) {
 			continue
 		}
-		// That acts sooner than drbdadm adjust, which also cannot replace several paths while they are connecting. A
-		// Primary would not agree to lose its last disk.
+		// That acts sooner than drbdadm adjust, which also cannot replace several paths while they are connecting.
 		state := p.linkTo(n).Connection
-		isOpen := state == drbd.Connected || (state != "" && state != drbd.StandAlone && !p.hasTakeoverRecord(n))
-		if isOpen {
-			p.addCommand(provider.EffectModify, "isolate "+n.Name+", which has missed a takeover",
-				"drbdsetup", "disconnect", "--force", r.FullName(), strconv.Itoa(n.NodeID))
+		mayConnect := state != "" && state != drbd.StandAlone && !p.hasTakeoverRecord(n)
+		if state == drbd.Connected || mayConnect {
+			p.forceDisconnect(n.NodeID, "isolate "+n.Name+", which has missed a takeover")
 		}
 		r.Connections = withIsolatedConnection(r.Connections, me, n, r.connection(me.Name, n.Name))
-		records = append(records, takeoverRecord(n)...)
-		p.reportIsolation(n)
+		records = append(records, p.recordIsolation(n)...)
 	}
 	return records
+}
+
+// isNewTakeover reports whether a diskless Primary has just been overtaken. Its removal from the resource counts too,
+// because a platform detaches a lost node before it starts the application elsewhere.
+func (p *planner) isNewTakeover() bool {
+	isLost := func(id int) bool { return slices.Contains(p.o.LostPrimaries, id) }
+	return slices.ContainsFunc(p.removedClients(), isLost) ||
+		slices.ContainsFunc(p.w.Resource.linkedPeers(), func(n Node) bool {
+			isOvertaken := n.Diskless && slices.Contains(p.o.OvertakenPeers, n.NodeID)
+			return isOvertaken && !p.hasTakeoverRecord(n) && p.linkTo(n).Connection != drbd.Connected
+		})
+}
+
+// removedClients returns the node IDs of the diskless peers that only the kernel still has.
+func (p *planner) removedClients() (ids []int) {
+	if p.o.State == nil {
+		return nil
+	}
+	for id, l := range p.o.State.Connections {
+		isMember := slices.ContainsFunc(p.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id })
+		isClient := slices.ContainsFunc(slices.Collect(maps.Values(l.Volumes)),
+			func(v PeerDevice) bool { return v.Client == drbd.Yes })
+		if isClient && !isMember {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// disconnectRemovedPrimaries lets a disk that was cut off leave a Primary that has been removed meanwhile.
+func (p *planner) disconnectRemovedPrimaries() {
+	for _, id := range p.removedClients() {
+		if l := p.o.State.Connections[id]; l.PeerRole == drbd.RolePrimary && !p.o.State.hasQuorum() {
+			p.forceDisconnect(id, "disconnect from the removed Primary "+l.Name)
+		}
+	}
+}
+
+// forceDisconnect does not ask the peer, because a Primary would not agree to lose its last disk.
+func (p *planner) forceDisconnect(id int, why string) {
+	p.addCommand(provider.EffectModify, why,
+		"drbdsetup", "disconnect", "--force", p.w.Resource.FullName(), strconv.Itoa(id))
 }
 
 func (p *planner) mustIsolate(n Node, isNewTakeover bool) bool {
@@ -67,8 +110,6 @@ func (p *planner) mustIsolate(n Node, isNewTakeover bool) bool {
 	return isKnown || isNewTakeover
 }
 
-func (p *planner) hasTakeoverRecord(n Node) bool { return bytes.Contains(p.o.File, takeoverRecord(n)) }
-
 // linkTo returns the zero value if the kernel has no connection for a peer.
 func (p *planner) linkTo(n Node) Link {
 	if p.o.State == nil {
@@ -77,16 +118,18 @@ func (p *planner) linkTo(n Node) Link {
 	return p.o.State.Connections[n.NodeID]
 }
 
-func (p *planner) reportIsolation(n Node) {
-	if n.Diskless {
+// recordIsolation reports an isolation, and returns its record. A former Primary stays one if it gets a disk.
+func (p *planner) recordIsolation(n Node) []byte {
+	if n.Diskless || bytes.Contains(p.o.File, clientRecord(n)) {
 		p.out.StaleClients = append(p.out.StaleClients, n.Name)
 		p.out.Warnings = append(p.out.Warnings, n.Name+" is isolated, because another node has taken over from it. "+
 			"It connects again when it has told the controller that it is Secondary.")
-		return
+		return clientRecord(n)
 	}
 	p.out.CutOffDisks = append(p.out.CutOffDisks, n.Name)
 	p.out.Warnings = append(p.out.Warnings, n.Name+" is isolated, because it has missed a takeover from a diskless "+
 		"node. It connects again when its satellite has reached the controller.")
+	return diskRecord(n)
 }
 
 // demoteStaleClient carries out on-suspended-primary-outdated=force-secondary. DRBD does so only in a handshake, which
