@@ -61,7 +61,7 @@ QUOTED_RUN = '$(subst ','\'',$(value RUN))'
 
 .DEFAULT_GOAL := help
 .PHONY: test-tools test-full test-lint test-race test-servers test-browser test-kubernetes test-sim test-docs test-torture
-.PHONY: format-check release-check release-report system-packages k8s-testbed k8s-lab-images
+.PHONY: format-check release-check release-report release-save system-packages k8s-testbed k8s-lab-images
 .PHONY: help coverage system-test upgrade-test docs site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-binaries demo-down docs-test packages dist release components install clean
 
 help: ## list the targets
@@ -114,6 +114,9 @@ release-check: require-go ## run or resume all long suites on this commit, and p
 
 release-report: require-go ## print the results that release-check has recorded for this commit
 	@$(GO) run ./test/releasecheck -report -run $(QUOTED_RUN)
+
+release-save: require-go ## write those results to docs/design/release-results.md, from which any host can resume
+	@$(GO) run ./test/releasecheck -save
 
 format-check: require-go
 	@test -z "$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go'))" || { echo 'run gofmt -w on:'; gofmt -l $$(git ls-files -co --exclude-standard '*.go'); exit 1; }

@@ -139,5 +139,6 @@ nav:
       - design/node-trust.md
       - design/testing.md
       - design/torture.md
+      - design/release-results.md
       - design/dependencies.md
   # hooks.py appends the decision records.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/exec"
@@ -8,16 +9,21 @@ import (
 	"strings"
 )
 
-// cleanCommit returns the commit that is checked out. It fails if the files differ from that commit.
-func cleanCommit() (string, error) {
-	changes, err := output("git", "status", "--porcelain", "--untracked-files=normal")
+// cleanCode returns a digest of the commit's files, except for the page with the results. It fails if the files differ
+// from the commit.
+func cleanCode() (string, error) {
+	changes, err := output("git", "status", "--porcelain", "--untracked-files=normal", "--", ".", ":!"+pagePath)
 	if err != nil {
 		return "", err
 	}
 	if changes != "" {
 		return "", fmt.Errorf("results belong to a commit, so commit or stash these changes:\n%s", changes)
 	}
-	return output("git", "rev-parse", "HEAD")
+	files, err := output("git", "ls-files", "--stage", "-z", "--", ".", ":!"+pagePath)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%.10x", sha256.Sum256([]byte(files))), nil
 }
 
 // overrides matches the variables with which a suite would test less, or something other than the commit.

@@ -17,9 +17,9 @@ import (
 
 // record describes an attempt that has run to its end.
 type record struct {
-	Commit, Scenario string
-	Inputs           []string
-	Started, Ended   time.Time
+	Code, Scenario string
+	Inputs         []string
+	Started, Ended time.Time
 	// Succeeded is set if the command's exit code was 0.
 	Succeeded bool
 }
@@ -31,7 +31,7 @@ type attempt struct {
 	record *record
 }
 
-// journal stores the attempts for one commit, as SCENARIO/N.log and SCENARIO/N.json.
+// journal stores the attempts for one version of the code, as SCENARIO/N.log and SCENARIO/N.json.
 type journal struct{ dir string }
 
 func (j journal) logPath(s *scenario, number int) string {

@@ -1,8 +1,8 @@
 // Command releasecheck implements "make release-check": it runs the scenarios of the long suites on one commit, and
 // prints one table of their results.
 //
-// Every attempt leaves a log in a directory named after the commit, and a record once it has ended. All results are
-// derived from these files, so resuming is the same as starting.
+// Every attempt leaves a log in a directory named after the code, and a record once it has ended. All results are
+// derived from these files and from the page of saved results, so resuming is the same as starting.
 //
 // Wrong data must never be cleared by a retry, and it shows in too many ways to recognize them all. The rule is
 // therefore inverted: a failure is final unless the scenario itself declares that it may be retried. A scenario
@@ -32,9 +32,10 @@ const resultsDir = ".cache/release-check"
 func main() {
 	pattern := flag.String("run", "", "regular expression that selects scenarios")
 	reportOnly := flag.Bool("report", false, "print the recorded results, and run nothing")
+	save := flag.Bool("save", false, "write the results of all scenarios to "+pagePath+", and run nothing")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	err := check(ctx, *pattern, *reportOnly)
+	err := check(ctx, *pattern, *reportOnly, *save)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "release-check:", err)
@@ -42,11 +43,11 @@ func main() {
 	}
 }
 
-func check(ctx context.Context, pattern string, reportOnly bool) error {
+func check(ctx context.Context, pattern string, reportOnly, save bool) error {
 	if err := checkEnvironment(); err != nil {
 		return err
 	}
-	commit, err := cleanCommit()
+	code, err := cleanCode()
 	if err != nil {
 		return err
 	}
@@ -58,8 +59,13 @@ func check(ctx context.Context, pattern string, reportOnly bool) error {
 	if err != nil {
 		return err
 	}
-	r := &runner{journal: journal{filepath.Join(resultsDir, commit)}, commit: commit, current: cleanCommit,
-		out: os.Stdout}
+	r := &runner{journal: journal{filepath.Join(resultsDir, code)}, code: code, current: cleanCode, out: os.Stdout}
+	if r.saved, err = readPage(pagePath, code); err != nil {
+		return err
+	}
+	if save {
+		return r.writePage(pagePath, all)
+	}
 	var runErr error
 	if !reportOnly {
 		lock, err := lockResults(resultsDir)

@@ -6,48 +6,68 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 )
 
 var errNotPassed = errors.New("not every scenario has passed")
 
-// report prints the results of the selected scenarios, of total in all. It returns errNotPassed unless each has passed.
-func (r *runner) report(selected []*scenario, total int) error {
-	counts := map[status]int{}
-	var misses, inputs []string
-	table := tabwriter.NewWriter(r.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\nSCENARIO\tRESULT\tTIME\tDETAIL")
-	for _, s := range selected {
+// summary has the results of a list of scenarios, in its order.
+type summary struct {
+	results []result
+	counts  map[status]int
+	// inputs are those of the scenarios that have passed.
+	inputs []string
+}
+
+func (r *runner) summarize(all []*scenario) (summary, error) {
+	sum := summary{counts: map[status]int{}, inputs: slices.Clone(r.saved.inputs)}
+	for _, s := range all {
 		attempts, err := r.journal.attempts(s)
 		if err != nil {
-			return err
+			return sum, err
 		}
-		result := evaluate(s, attempts)
-		counts[result.status]++
-		duration := "-"
-		if result.duration > 0 {
-			duration = result.duration.Round(time.Second).String()
+		local := evaluate(s, attempts)
+		if local.status == passed || local.status == passedOnRetry {
+			sum.inputs = append(sum.inputs, s.inputs...)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", s.name, result.status, duration, result.detail)
+		result := r.saved.merge(s, local)
+		sum.results = append(sum.results, result)
+		sum.counts[result.status]++
+	}
+	slices.Sort(sum.inputs)
+	sum.inputs = slices.Compact(sum.inputs)
+	return sum, nil
+}
+
+func (s summary) totals() string {
+	return fmt.Sprintf("%d passed, %d passed only on retry, %d failed, %d not run",
+		s.counts[passed], s.counts[passedOnRetry], s.counts[failed], s.counts[notRun])
+}
+
+// report prints the results of the selected scenarios, of total in all. It returns errNotPassed unless each has passed.
+func (r *runner) report(selected []*scenario, total int) error {
+	sum, err := r.summarize(selected)
+	if err != nil {
+		return err
+	}
+	var misses []string
+	table := tabwriter.NewWriter(r.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "\nSCENARIO\tRESULT\tTIME\tDETAIL")
+	for i, result := range sum.results {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", selected[i].name, result.status, result.formatDuration(), result.detail)
 		for _, miss := range result.misses {
-			misses = append(misses, s.name+": "+miss)
-		}
-		if result.status == passed || result.status == passedOnRetry {
-			inputs = append(inputs, s.inputs...)
+			misses = append(misses, selected[i].name+": "+miss)
 		}
 	}
 	if err := table.Flush(); err != nil {
 		return fmt.Errorf("print the results: %w", err)
 	}
-	slices.Sort(inputs)
-	r.printList("External inputs of the scenarios that passed", slices.Compact(inputs))
+	r.printList("External inputs of the scenarios that passed", sum.inputs)
 	r.printList("Missed speed targets, which do not fail the run", misses)
-	fmt.Fprintf(r.out, "\nCommit %s: %d passed, %d passed only on retry, %d failed, %d not run\n",
-		r.commit, counts[passed], counts[passedOnRetry], counts[failed], counts[notRun])
+	fmt.Fprintf(r.out, "\nCode %s: %s\n", r.code, sum.totals())
 	if len(selected) < total {
 		fmt.Fprintf(r.out, "RUN selected %d of %d scenarios; 'make release-report' shows all.\n", len(selected), total)
 	}
-	if counts[failed]+counts[notRun] > 0 {
+	if sum.counts[failed]+sum.counts[notRun] > 0 {
 		return errNotPassed
 	}
 	return nil

@@ -41,6 +41,13 @@ type result struct {
 	misses   []string
 }
 
+func (r result) formatDuration() string {
+	if r.duration == 0 {
+		return "-"
+	}
+	return r.duration.Round(time.Second).String()
+}
+
 // evaluate decides the result of a scenario. A failure counts regardless of the inputs, so that changing them does
 // not clear it.
 func evaluate(s *scenario, attempts []attempt) result {

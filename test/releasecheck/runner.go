@@ -15,8 +15,9 @@ var errInterrupted = errors.New("interrupted; repeat the command to resume")
 // runner runs scenarios one at a time, because most of them need the host to themselves.
 type runner struct {
 	journal journal
-	commit  string
-	// current returns the commit that is checked out now; see cleanCommit.
+	saved   savedResults
+	code    string
+	// current returns the code that is checked out now; see cleanCode.
 	current func() (string, error)
 	out     io.Writer
 	// lastBuild is the most recent build command, and buildFailure describes its failure, if any. Earlier builds are
@@ -45,7 +46,7 @@ func (r *runner) run(ctx context.Context, s *scenario, label string) error {
 		if err != nil {
 			return err
 		}
-		result := evaluate(s, attempts)
+		result := r.saved.merge(s, evaluate(s, attempts))
 		if hasRun {
 			fmt.Fprintf(r.out, "%s: %s\n", label, result.status)
 		}
@@ -89,7 +90,7 @@ func (r *runner) attempt(ctx context.Context, s *scenario, logPath string) error
 	if err != nil {
 		return err
 	}
-	return writeRecord(logPath, record{Commit: r.commit, Scenario: s.name, Inputs: s.inputs, Started: started,
+	return writeRecord(logPath, record{Code: r.code, Scenario: s.name, Inputs: s.inputs, Started: started,
 		Ended: time.Now(), Succeeded: succeeded})
 }
 
@@ -99,12 +100,12 @@ func (r *runner) execute(ctx context.Context, command []string, logPath string) 
 	if err := errors.Join(ctx.Err(), err); err != nil {
 		return false, err
 	}
-	commit, err := r.current()
+	code, err := r.current()
 	if err != nil {
 		return false, fmt.Errorf("the checkout has changed during the run: %w", err)
 	}
-	if commit != r.commit {
-		return false, fmt.Errorf("the checkout has changed during the run; check out %s to resume", r.commit)
+	if code != r.code {
+		return false, errors.New("the checkout has changed during the run; check out the former commit to resume")
 	}
 	return succeeded, nil
 }

@@ -16,7 +16,7 @@ func scripted(scripts ...string) *scenario {
 }
 
 func newRunner() *runner {
-	return &runner{journal: journal{"results"}, commit: "abc", current: func() (string, error) { return "abc", nil },
+	return &runner{journal: journal{"results"}, code: "abc", current: func() (string, error) { return "abc", nil },
 		out: new(strings.Builder)}
 }
 
@@ -24,12 +24,16 @@ func newRunner() *runner {
 func expect(t *testing.T, s scenario, wantRow string, wantAttempts int) {
 	t.Helper()
 	r, all := newRunner(), []*scenario{&s}
+	var err error
+	if r.saved, err = readPage("page.md", r.code); err != nil {
+		t.Fatal(err)
+	}
 	if err := r.runAll(t.Context(), all); err != nil {
 		t.Fatal(err)
 	}
 	var out strings.Builder
 	r.out = &out
-	err := r.report(all, 1)
+	err = r.report(all, 1)
 	report := strings.Join(strings.Fields(out.String()), " ")
 	wantStatus, wantText, _ := strings.Cut(wantRow, "|")
 	if !strings.Contains(report, "suite/one "+wantStatus) || !strings.Contains(report, wantText) {
