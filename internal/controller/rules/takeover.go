@@ -47,13 +47,11 @@ func trackExcludedClients(tx *model.Tx, d *model.Definition, reported []string) 
 		if r.DRBD == nil {
 			continue
 		}
-		st, isReporting := drbdStatus(tx.World, r)
-		wasPrimary := st != nil && st.DRBD != nil && st.DRBD.Role == drbd.RolePrimary
-		isOvertaken := namesNode(reported, r.Node) || (wasPrimary && hasPrimary && membership.IsDiskless(r))
-		isMarked := r.DRBD.WasOvertakenWhileExcluded || (isOvertaken && membership.IsExcluded(r))
-		if isReporting && !wasPrimary {
-			isMarked = false
+		isMarked := r.DRBD.WasOvertakenWhileExcluded
+		if membership.IsExcluded(r) && !membership.IsJoining(r) {
+			isMarked = isMarked || namesNode(reported, r.Node) || (hasPrimary && mayBeDisklessPrimary(tx.World, r))
 		}
+		isMarked = isMarked && !mayClientReturn(tx.World, d, r.Node)
 		if isMarked != r.DRBD.WasOvertakenWhileExcluded {
 			next, settings := *r, *r.DRBD
 			settings.WasOvertakenWhileExcluded, next.DRBD = isMarked, &settings
@@ -64,6 +62,13 @@ func trackExcludedClients(tx *model.Tx, d *model.Definition, reported []string) 
 		}
 	}
 	return nodes
+}
+
+// mayBeDisklessPrimary assumes the worst if there is no report, as after a restart of the controller.
+func mayBeDisklessPrimary(w *model.World, r *model.Resource) bool {
+	st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
+	mayBePrimary := !isKnown || (st.DRBD != nil && st.DRBD.Role == drbd.RolePrimary)
+	return mayBePrimary && membership.IsDiskless(r)
 }
 
 func putTakeoverDecision(tx *model.Tx, r *model.Resource, isolate, readmit []string, isOvertaken bool) {

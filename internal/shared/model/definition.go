@@ -303,7 +303,7 @@ type ReplicaDRBD struct {
 	// IsOvertaken is that of link.DRBD.
 	IsOvertaken bool `json:",omitempty"`
 	// WasOvertakenWhileExcluded remembers a takeover for the peers, which forget a replica that is being deleted. It
-	// matters if the deletion is canceled, and ends when the node reports that it is Secondary.
+	// matters if the deletion is canceled, and ends when the node may return.
 	WasOvertakenWhileExcluded bool `json:",omitempty"`
 	// Arbitration is that of link.DRBD.
 	Arbitration link.Arbitration `json:",omitempty"`

@@ -57,16 +57,21 @@ func (f *Collector) addDisconnected(d *model.Definition, h Health) {
 	f.Add("disconnected "+alert.Message+alert.Cause, d.Name, func() v1.Alert { return alert })
 }
 
-// isolationAfterTakeover returns such an isolation if it concerns an online node.
-func (h Health) isolationAfterTakeover(w *model.World) (replica.Isolation, bool) {
+// isolationAfterTakeover returns such an isolation if these explain all missing connections.
+func (h Health) isolationAfterTakeover(w *model.World) (isolation replica.Isolation, ok bool) {
 	for _, m := range h.members {
-		for _, isolation := range replica.TakeoverIsolations(w, m.Resource) {
-			if slices.ContainsFunc(isolation.Nodes, w.Online) {
-				return isolation, true
+		for _, peer := range h.disconnectedPeers(m) {
+			all := append(replica.TakeoverIsolations(w, m.Resource), replica.TakeoverIsolations(w, peer.Resource)...)
+			i := slices.IndexFunc(all, func(i replica.Isolation) bool {
+				return slices.Contains(i.Nodes, peer.Node) || slices.Contains(i.Nodes, m.Node)
+			})
+			if i < 0 {
+				return isolation, false
 			}
+			isolation, ok = all[i], true
 		}
 	}
-	return replica.Isolation{}, false
+	return isolation, ok
 }
 
 // isolationOfStaleData returns an isolation if all missing connections are withheld from possibly stale data. If any

@@ -20,7 +20,8 @@ func (r Reason) Explain(failedNodes string) (cause, fix string) {
 		return "another node has taken over from that diskless Primary, whose writes must not reach the newer data",
 			"Stop the application on that node. It connects once its satellite reports that it is Secondary."
 	case PeerMissedTakeover:
-		return "that node has missed the takeover from a diskless Primary, and may still be connected to it", afterUpdate
+		return "that node has missed the takeover from a diskless Primary, and may still be connected to it",
+			afterUpdate
 	case PeerMayBeStale:
 		return "the data on that node may be stale, and a connection could give it quorum because DRBD still counts " +
 				"the failed disk on " +

@@ -37,8 +37,8 @@ const (
 	// PeerMayBeStale means that the replica's disk has failed and the peer may have missed writes. If the two
 	// connected, the vote of the failed disk could give the peer quorum for its stale data.
 	PeerMayBeStale = Reason(model.IsolationStaleData)
-	// PeerWasOvertaken means that another node has taken over from the peer, which was a diskless Primary. The satellites
-	// begin this isolation and the next one, so IsolationReason does not return them.
+	// PeerWasOvertaken means that another node has taken over from the peer, which was a diskless Primary. The
+	// satellites begin this isolation and the next one, so IsolationReason does not return them.
 	PeerWasOvertaken Reason = "former Primary"
 	// PeerMissedTakeover means that the peer is a disk that may still be connected to such a former Primary.
 	PeerMissedTakeover Reason = "missed takeover"

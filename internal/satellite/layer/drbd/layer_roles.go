@@ -24,10 +24,13 @@ type roleHistory struct {
 	lost map[int]map[int]bool
 	// overtaken contains the lost peers after which another node has become Primary.
 	overtaken map[int]bool
+	// names tells a peer that returns, as after a canceled deletion, from another one that reuses its node ID.
+	names map[int]string
 }
 
 func newRoleHistory() roleHistory {
-	return roleHistory{primaries: map[int]bool{}, lost: map[int]map[int]bool{}, overtaken: map[int]bool{}}
+	return roleHistory{primaries: map[int]bool{}, lost: map[int]map[int]bool{}, overtaken: map[int]bool{},
+		names: map[int]string{}}
 }
 
 func (h roleHistory) observe(id int, role string) {
@@ -82,7 +85,19 @@ func (l *Layer) observeRoles(e Event) {
 		h = newRoleHistory()
 		l.roles[name] = h
 	}
+	h.rename(id, e.Fields["conn-name"])
 	h.observe(id, role)
+}
+
+// rename forgets a peer if its node ID now belongs to another name.
+func (h roleHistory) rename(id int, name string) {
+	if name == "" {
+		return
+	}
+	if old := h.names[id]; old != "" && old != name {
+		h.forget(id)
+	}
+	h.names[id] = name
 }
 
 // overtakenPeers returns the node IDs of the peers that were overtaken, and forgets those that are readmitted.
@@ -142,6 +157,7 @@ func (h roleHistory) addLosses(older roleHistory, s State) {
 		if h.primaries[id] || s.Connections[id].Connection == drbd.Connected {
 			continue
 		}
+		h.names[id] = s.Connections[id].Name
 		h.lost[id], h.overtaken[id] = beside, h.overtaken[id] || older.overtaken[id]
 		for primary := range h.primaries {
 			h.overtaken[id] = h.overtaken[id] || !beside[primary]

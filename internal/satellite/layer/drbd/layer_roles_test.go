@@ -75,3 +75,21 @@ func TestOvertakenPeersInTheKernelLog(t *testing.T) {
 		}
 	}
 }
+
+func TestReusedNodeIDIsNotOvertaken(t *testing.T) {
+	for name, want := range map[string][]int{"n4": {4}, "n5": nil} {
+		l := New()
+		for _, event := range []string{
+			"change connection name:vol peer-node-id:4 conn-name:n4 role:Primary",
+			"change connection name:vol peer-node-id:4 conn-name:n4 role:Unknown",
+			"change resource name:vol role:Primary",
+			"destroy connection name:vol peer-node-id:4 conn-name:n4",
+			"create connection name:vol peer-node-id:4 conn-name:" + name + " role:Unknown",
+		} {
+			l.observeHistory(event)
+		}
+		if got := l.overtakenPeers("vol", nil); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}
