@@ -28,7 +28,9 @@ on_exit() {
 }
 trap on_exit EXIT
 
+scenario_ns=$ns
 for scenario in "$@"; do
+  ns=$scenario_ns
   [ ! -e "$BED" ] || down
   ./bed.sh up
   if [[ $scenario != lab* && $scenario != tutorials-* ]]; then # those use virtual machines instead
