@@ -217,7 +217,7 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		const want = 2
 		nodes := rapid.IntRange(2, 5).Draw(rt, "nodes")
-		c := newCluster(t, nodes, want)
+		c := newCluster(rt, nodes, want)
 		pick := func() string { return "n" + string(rune('0'+rapid.IntRange(0, nodes-1).Draw(rt, "node"))) }
 		state := rapid.SampledFrom([]string{"UpToDate", "UpToDate", "UpToDate", "Inconsistent", "Failed", "Diskless"})
 		for range rapid.IntRange(5, 40).Draw(rt, "steps") {

@@ -36,7 +36,7 @@ func All() []engine.Rule {
 	}, workflowRules(), []engine.Rule{
 		forEach("track the lone disk", affectedLiveDRBDDefinitions, trackLoneDisk),
 		forEach("resume activations", affectedLiveDRBDDefinitions, resumeActivations),
-		forEach("mark unreliable peers", touchedLiveDefinitions, markUnreliablePeers),
+		forEach("mark unreliable peers", affectedLiveDRBDDefinitions, markUnreliablePeers),
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
 		forEach("withhold votes in tied zones", affectedLiveDRBDDefinitions, withholdVotes),
 		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),

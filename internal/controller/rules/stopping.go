@@ -28,7 +28,11 @@ func stopBeforeDeletion(tx *model.Tx, d *model.Definition) {
 	startStoppingReplicas(tx, d)
 	startStoppingVolumes(tx, d)
 	if slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool { return hasNewStop(tx, r) }) {
-		return // no node has reported on it yet
+		// No node has reported on it yet. Its request must find it pending, so only a later transaction cancels it.
+		if _, asked := stoppingReplicas(tx, d.Name); replica.CheckStop(tx.World, asked).IsComplete {
+			completeStop(tx, asked)
+		}
+		return
 	}
 	advanceReplicaStop(tx, d.Name)
 	advanceVolumeStop(tx, d.Name)
@@ -63,6 +67,7 @@ func startStoppingReplicas(tx *model.Tx, d *model.Definition) {
 			endStop(tx, r)
 		case r.Stopping:
 			losesData = true
+		case hasNewStop(tx, r) && !tx.Online(r.Node) && r.Diskless != model.Diskful: // completeStop has ended it
 		case membership.IsLeaving(r) && existed && old.UUID == r.UUID && !membership.IsLeaving(old):
 			leaving, losesData = append(leaving, r), losesData || destruction.HasLastCopy(tx.World, r)
 		}
@@ -85,22 +90,33 @@ func endStop(tx *model.Tx, r *model.Resource) {
 	tx.PutResource(&next)
 }
 
-// advanceReplicaStop lets the online nodes delete their replicas once all of them have stopped. An offline node must
-// not delay that. It may still open its own disk, so it goes through the stop when it returns.
-func advanceReplicaStop(tx *model.Tx, definition string) {
-	stopping := slices.DeleteFunc(replicas(tx, definition), func(r *model.Resource) bool { return !r.Stopping })
+// stoppingReplicas returns the replicas that are being stopped, and those of them whose nodes are asked to confirm it.
+func stoppingReplicas(tx *model.Tx, definition string) (stopping, asked []*model.Resource) {
+	stopping = slices.DeleteFunc(replicas(tx, definition), func(r *model.Resource) bool { return !r.Stopping })
 	// A target keeps running, and is in use, as long as it has initiators.
-	asked := slices.DeleteFunc(slices.Clone(stopping), func(r *model.Resource) bool {
+	asked = slices.DeleteFunc(slices.Clone(stopping), func(r *model.Resource) bool {
 		return len(desired.Initiators(tx.World, r)) > 0
 	})
+	return stopping, asked
+}
+
+// advanceReplicaStop completes a stop once the online nodes have confirmed it, or cancels the deletion.
+func advanceReplicaStop(tx *model.Tx, definition string) {
+	stopping, asked := stoppingReplicas(tx, definition)
 	switch stop := replica.CheckStop(tx.World, asked); {
 	case stop.OpenOn != "":
 		keepReplicas(tx, stopping, stop.OpenOn)
 	case stop.IsComplete:
-		for _, r := range asked {
-			if tx.Online(r.Node) || (r.DRBD != nil && r.Diskless != model.Diskful) {
-				endStop(tx, r)
-			}
+		completeStop(tx, asked)
+	}
+}
+
+// completeStop lets the online nodes delete their replicas. An offline node must not delay that. It may still open its
+// own disk, so it goes through the stop when it returns.
+func completeStop(tx *model.Tx, asked []*model.Resource) {
+	for _, r := range asked {
+		if tx.Online(r.Node) || (r.DRBD != nil && r.Diskless != model.Diskful) {
+			endStop(tx, r)
 		}
 	}
 }

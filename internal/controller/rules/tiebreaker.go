@@ -119,14 +119,13 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 	if !ok {
 		return false
 	}
-	next := *r
 	switch decision.Action {
 	case drbd.TiebreakerToDiskless:
-		next.Diskless = model.DRBDDiskless
-		tx.PutResource(&next)
+		tx.PutResource(asOrdinaryDiskless(r))
 		addNote(tx, v1.InfoTieBreakerTakeover, d.Name, decision.Node, decision.Reason,
 			"The tiebreaker on node '"+decision.Node+"' became an ordinary diskless replica.")
 	case drbd.TiebreakerDelete:
+		next := *r
 		next.Surplus = true
 		replica.Delete(tx, &next)
 		if deleted, ok := tx.Resources.Get(d.Name, r.Node); ok && deleted.DRBD != nil {
@@ -140,6 +139,18 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 		return false
 	}
 	return true
+}
+
+// asOrdinaryDiskless returns a copy of r that neither is a tiebreaker nor becomes one when its disk has been removed.
+func asOrdinaryDiskless(r *model.Resource) *model.Resource {
+	next := *r
+	if next.Diskless == model.Tiebreaker {
+		next.Diskless = model.DRBDDiskless
+	}
+	if next.ToggleTo == model.Tiebreaker {
+		next.ToggleTo = model.DRBDDiskless
+	}
+	return &next
 }
 
 // convertToTiebreaker keeps a replica that was about to be deleted as the tiebreaker, and reports whether

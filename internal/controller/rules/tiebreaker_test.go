@@ -75,3 +75,15 @@ func TestTiebreakerCreatedOnReport(t *testing.T) {
 	reportDRBDVersion("9.2.19")
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 }
+
+// An application can open a replica while it gives up its disk to become the tiebreaker. The report must be accepted.
+func TestFutureTiebreakerIsOpened(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	c.addDisks("n0", "n1", "n2")
+	c.settle()
+	c.delete("n0")
+	c.expect("n0=tiebreaker DISK_REMOVING, n1=disk, n2=disk")
+	c.setInUse("n0", true)
+	c.settle()
+	c.expect("n0=diskless, n1=disk, n2=disk")
+}

@@ -54,14 +54,16 @@ func mustDelayVote(tx *model.Tx, r *model.Resource) bool {
 		old, ok := tx.Base().Resources.Get(o.Definition, o.Node)
 		return ok && membership.IsInPeerConfig(old) && old.DRBD.HasVote()
 	}
-	if r.DRBD.Client || hadVote(r) {
+	isMember := membership.IsInPeerConfig(r)
+	if r.DRBD.Client || (isMember && hadVote(r)) {
 		return false
 	}
 	all := replicas(tx, r.Definition)
 	isOfflineDisk := func(o *model.Resource) bool { return replica.HasActiveDisk(o) && !tx.Online(o.Node) }
 	isKnownVoter := func(o *model.Resource) bool {
 		isDiskless := membership.IsInPeerConfig(o) && membership.IsDisklessForAllPeers(o)
-		return isDiskless && o.DRBD.HasVote() && hadVote(o)
+		// Voters that arrive together are all new. One that r will only meet later is not.
+		return isDiskless && o.DRBD.HasVote() && (hadVote(o) || !isMember)
 	}
 	return slices.ContainsFunc(all, isOfflineDisk) && slices.ContainsFunc(all, isKnownVoter)
 }

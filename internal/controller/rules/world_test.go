@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
@@ -19,7 +21,7 @@ import (
 // cluster is a World with DRBD nodes and one replicated definition. Tests apply changes to it and simulate
 // the satellites' reports.
 type cluster struct {
-	t         testing.TB
+	t         rapid.TB
 	w         *model.World
 	uuidCount int
 	now       time.Time
@@ -28,7 +30,7 @@ type cluster struct {
 
 func stack() []v1.LayerType { return []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage} }
 
-func newCluster(t testing.TB, nodes, placeCount int) *cluster {
+func newCluster(t rapid.TB, nodes, placeCount int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, w: model.NewWorld(), now: time.Unix(1_000_000, 0)}
 	c.do(func(tx *model.Tx) error {
@@ -224,6 +226,9 @@ func (c *cluster) report(node, disk string) {
 			DiskState: disk,
 			DRBD:      &link.DRBDVolumeReport{MetaReady: true},
 		}
+		if instruction.Inactive {
+			vs.DiskState = "Created" // DRBD is down, so this is the state of the backing storage
+		}
 		if instruction.Diskless {
 			vs.DiskState = "Diskless"
 			vs.StorageDestroyed = v.Drop
@@ -241,7 +246,7 @@ func (c *cluster) linksForNewDisks(node string) (links []link.DRBDLink) {
 	}
 	for _, peer := range rs {
 		if peer.Node != node && c.w.Online(peer.Node) {
-			links = append(links, link.DRBDLink{Peer: peer.Node, State: "Connected"})
+			links = append(links, link.DRBDLink{Peer: peer.Node, State: "Connected", Role: "Secondary"})
 		}
 	}
 	return links

@@ -79,7 +79,7 @@ func KeepsUnseenWrites(before, w *model.World, r *model.Resource) bool {
 		})
 	}
 	old, existed := before.Resources.Get(r.Definition, r.Node)
-	return r.MayHaveUnseenWrites || (existed && old.UUID == r.UUID && (couldWrite(before, old) || couldWrite(w, r)))
+	return r.MayHaveUnseenWrites || couldWrite(w, r) || (existed && old.UUID == r.UUID && couldWrite(before, old))
 }
 
 // UnseenWrites explains MayWriteUnseen, or returns nil.
