@@ -62,6 +62,9 @@ type Config struct {
 	Node string
 	// Capabilities returns the host's capabilities. It is called for every handshake.
 	Capabilities func(ctx context.Context) wire.Welcome
+	// NeedsHandshake reports whether the last result of Capabilities has turned out to be incomplete. The report stream
+	// then ends, so that the controller connects again. It is called for every heartbeat, and may be nil.
+	NeedsHandshake func(ctx context.Context) bool
 	// OnApplied is called after every accepted set, so that the set can be saved for the next start.
 	OnApplied func(wire.Set)
 	// Level is the satellite's log level, or nil if it cannot be changed.
@@ -242,6 +245,9 @@ func (s *Service) Watch(ctx context.Context, f wire.Fence, send func(wire.Report
 			heartbeat.Reset(untilHeartbeat(now))
 			if err := s.admit(ctx, f, false); err != nil {
 				return err
+			}
+			if s.cfg.NeedsHandshake != nil && s.cfg.NeedsHandshake(ctx) {
+				return errors.New("the satellite has finished the check of its storage tools")
 			}
 			rep = wire.Report{Heartbeat: true}
 		}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,8 +14,12 @@ import (
 // gives up after 20 seconds, and may have to wait twice.
 const probeWait = 6 * time.Second
 
-// probeTimeout limits a probe whose tools hang. The results up to that point are used.
+// probeTimeout limits a probe whose tools hang. If it is the first, the results up to that point are used.
 const probeTimeout = time.Minute
+
+// warnPartialProbe marks such results.
+const warnPartialProbe = "The check of the storage tools has timed out, so pools and layers may be listed as " +
+	"unsupported by mistake. The satellite repeats it."
 
 // capabilityCache caches the host's capabilities and probes them again on every request.
 type capabilityCache struct {
@@ -27,6 +32,35 @@ type capabilityCache struct {
 	running chan struct{}
 	// isOld is set if the last probe has timed out, so that cached is from an earlier one.
 	isOld bool
+	// extraTime extends probeTimeout until a probe has finished. It grows, so that hanging tools do not pile up.
+	extraTime time.Duration
+	// hasSentPartial is set if the last handshake has returned a partial result.
+	hasSentPartial bool
+}
+
+func isPartial(w *wire.Welcome) bool {
+	return w != nil && slices.Contains(w.Warnings, warnPartialProbe)
+}
+
+// forHandshake is get for the controller, which keeps the result for as long as it stays connected.
+func (c *capabilityCache) forHandshake(ctx context.Context) wire.Welcome {
+	w := c.get(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasSentPartial = isPartial(&w)
+	return w
+}
+
+// needsHandshake reports whether the controller has a partial result although a complete one exists. Until one does,
+// it keeps a probe running. It does not wait.
+func (c *capabilityCache) needsHandshake(ctx context.Context) bool {
+	c.mu.Lock()
+	hasSentPartial, isStillPartial := c.hasSentPartial, isPartial(c.cached)
+	c.mu.Unlock()
+	if isStillPartial {
+		c.startProbe(ctx)
+	}
+	return hasSentPartial && !isStillPartial
 }
 
 // get returns the result of a fresh probe, or the cached result if the probe takes too long. Concurrent
@@ -85,19 +119,30 @@ func (c *capabilityCache) startProbe(ctx context.Context) <-chan struct{} {
 	}
 	done := make(chan struct{})
 	c.running = done
+	timeout := probeTimeout + c.extraTime
 	go func() {
-		probeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+		probeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 		defer cancel()
 		w := c.probe(probeCtx)
-		c.mu.Lock()
-		// On an overloaded host, the tools that were not reached would count as missing until the next connection.
-		c.isOld = c.cached != nil && probeCtx.Err() != nil
-		if !c.isOld {
-			c.cached = &w
-		}
-		c.running = nil
-		c.mu.Unlock()
+		c.finishProbe(w, probeCtx.Err() != nil)
 		close(done)
 	}()
 	return done
+}
+
+// finishProbe stores the result of a probe. After a timeout, the tools that were not reached count as missing, so an
+// earlier result is preferred.
+func (c *capabilityCache) finishProbe(w wire.Welcome, hasTimedOut bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running, c.isOld = nil, hasTimedOut && c.cached != nil
+	switch {
+	case !hasTimedOut:
+		c.cached, c.extraTime = &w, 0
+	case c.cached == nil:
+		w.Warnings = append([]string{warnPartialProbe}, w.Warnings...)
+		c.cached, c.extraTime = &w, probeTimeout
+	default:
+		c.extraTime *= 2
+	}
 }

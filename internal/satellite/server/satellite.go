@@ -289,7 +289,8 @@ func newService(
 		Session:          uuid.NewString(),
 		Node:             cfg.Node,
 		OnApplied:        onApplied,
-		Capabilities:     capabilities.get,
+		Capabilities:     capabilities.forHandshake,
+		NeedsHandshake:   capabilities.needsHandshake,
 		Leave:            leave,
 	})
 }
