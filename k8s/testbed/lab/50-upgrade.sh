@@ -9,11 +9,13 @@ progresses jenkins
 step "the upgrade stopped at the first satellite, whose image cannot be pulled"
 
 push new satellite
-until_ok shows 'satellite:new' k get -n "$ns" daemonset linstor-satellite.n4 -o wide
+for n in n2 n3 n4; do until_ok shows 'satellite:new' k get -n "$ns" daemonset linstor-satellite.$n -o wide; done
 k rollout status -n "$ns" deployments,daemonsets --timeout="${wait_timeout}s" >/dev/null
 await linstorcluster/linbit-sds --for=condition=Available
 shows new linstor controller version
 for n in n1 n2 n3 n4; do shows new k exec -n "$ns" daemonset/linstor-satellite.$n -c linstor-satellite -- holdfast-satellite --version; done
+# A satellite that starts on a busy node may need a second attempt to find its tools.
+for n in n2 n3 n4; do until_ok shows 'LVM_THIN.*DRBD' k get linstorsatellite $n -o wide; done
 progresses jenkins
 progresses vault
 [ "$(writers)" = "$before" ] || fail "a writer was restarted during the upgrade"

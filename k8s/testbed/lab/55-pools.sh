@@ -16,7 +16,7 @@ writer pinned local-only
 progresses pinned
 node=$(node_of pinned-0) volume=$(volume_of data-pinned-0)
 for target in n2 n3 n4; do vm $target "test -e /dev/drbdpool/${volume}_00000" &>/dev/null || break; done
-linstor resource move "$volume" --node "$node" >/dev/null
+linstor resource move "$volume" --node "$node"
 until_ok shows 'needs a local disk' linstor --machine-readable operation list
 vm "$node" "test -e /dev/drbdpool/${volume}_00000"
 shows "$node" k get pv "$volume" -o jsonpath='{.spec.nodeAffinity}'
