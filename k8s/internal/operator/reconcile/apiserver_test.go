@@ -346,4 +346,5 @@ func (l liveFixture) testUninstall() {
 		`{holdfast.storage/uninstall: "true"}}}`))
 	kubetest.Eventually(l.t, "<nil>", tryDeletion(protected[0]))
 	l.waitFor(admission+"validatingadmissionpolicies/"+guardName, "NotFound")
+	l.waitFor(admission+"validatingadmissionpolicybindings/"+guardName, "NotFound")
 }

@@ -9,6 +9,7 @@ import (
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -105,10 +106,20 @@ func (r *UninstallGuard) leftovers(ctx context.Context, c *v1.LinstorCluster) st
 	return "false"
 }
 
+// protectPolicy adds or removes the finalizers. The API server lets the operator change the binding only while the
+// policy exists, so the binding is protected last and released first.
 func (r *UninstallGuard) protectPolicy(ctx context.Context, protect bool) error {
-	for _, o := range []client.Object{&admissionv1.ValidatingAdmissionPolicy{},
-		&admissionv1.ValidatingAdmissionPolicyBinding{}} {
-		if err := r.setFinalizer(ctx, o, protect); client.IgnoreNotFound(err) != nil {
+	objects := []client.Object{&admissionv1.ValidatingAdmissionPolicy{},
+		&admissionv1.ValidatingAdmissionPolicyBinding{}}
+	if !protect {
+		slices.Reverse(objects)
+	}
+	for _, o := range objects {
+		err := r.setFinalizer(ctx, o, protect)
+		if protect && apierrors.IsNotFound(err) {
+			return nil
+		}
+		if client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("cannot set the finalizer of the admission policy %s: %w", guardName, err)
 		}
 	}
