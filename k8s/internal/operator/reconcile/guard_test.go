@@ -1,14 +1,18 @@
 package reconcile
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"net/http/httptest"
 	"testing"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
@@ -46,6 +50,40 @@ func TestTrashPreventsUninstalling(t *testing.T) {
 	expect(onlyTrash)
 	guard.NewStorageClient = b.NewStorageClient
 	expect("false")
+}
+
+// bindingChecker refuses to change a binding whose policy is missing, as Kubernetes 1.34 does for the operator's role.
+type bindingChecker struct{ client.Client }
+
+func (c bindingChecker) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.PatchOption) error {
+	_, isBinding := o.(*admissionv1.ValidatingAdmissionPolicyBinding)
+	if isBinding && c.Get(ctx, client.ObjectKey{Name: guardName}, &admissionv1.ValidatingAdmissionPolicy{}) != nil {
+		return errors.New("unable to get policy")
+	}
+	return c.Client.Patch(ctx, o, p, opts...)
+}
+
+func TestDeletedPolicyLeavesNoBinding(t *testing.T) {
+	b := newFixture(t)
+	guard := &UninstallGuard{Common: b.Common, APIReader: b.Client}
+	guard.Client = bindingChecker{b.Client}
+	meta := metav1.ObjectMeta{Name: guardName, Finalizers: []string{guardFinalizer}}
+	objects := []client.Object{&admissionv1.ValidatingAdmissionPolicy{ObjectMeta: meta},
+		&admissionv1.ValidatingAdmissionPolicyBinding{ObjectMeta: meta}}
+	for _, o := range objects {
+		b.create(o)
+		if err := b.Delete(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := guard.Reconcile(t.Context(), ctrl.Request{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range objects {
+		if err := b.Get(t.Context(), client.ObjectKey{Name: guardName}, o); !apierrors.IsNotFound(err) {
+			t.Errorf("%T still exists: %v", o, err)
+		}
+	}
 }
 
 func TestLockedControllerGetsThePassphrase(t *testing.T) {
