@@ -42,7 +42,7 @@ func TestToggleWaitsForConnectedOfflineNode(t *testing.T) {
 	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=disk")
 }
 
-// Nobody reports on a stop if all nodes are offline, so a diskless replica must not wait for a report.
+// No report follows a stop if all nodes are offline, so a diskless replica must not wait for a report.
 func TestStopOfOfflineNodesEndsAtOnceForDisklessReplica(t *testing.T) {
 	c := newCluster(t, 2, 1)
 	c.add("n0", model.DRBDDiskless)
