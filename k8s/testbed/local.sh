@@ -68,7 +68,7 @@ plugin trash purge --all --yes >/dev/null
 until_ok disks_are_empty
 no_groups_left() { [[ $(linstor resource-group list) != *sc-* ]]; }
 until_ok no_groups_left
-# The refused uninstallation has deleted them, and only their finalizers have kept them.
+# The refused uninstallation has marked the policy and its binding for deletion. The operator must now release both.
 for kind in validatingadmissionpolicy validatingadmissionpolicybinding; do until_ok shows NotFound k get $kind linstor-uninstall; done
 step "uninstalling was refused while volumes existed; deleting them and emptying the trash left nothing behind"
 

@@ -28,7 +28,7 @@ func stopBeforeDeletion(tx *model.Tx, d *model.Definition) {
 	startStoppingReplicas(tx, d)
 	startStoppingVolumes(tx, d)
 	if slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool { return hasNewStop(tx, r) }) {
-		// No node has reported on it yet. Its request must find it pending, so only a later transaction cancels it.
+		// Only a later transaction may cancel a new stop, because the request must find its deletion pending.
 		if _, asked := stoppingReplicas(tx, d.Name); replica.CheckStop(tx.World, asked).IsComplete {
 			completeStop(tx, asked)
 		}

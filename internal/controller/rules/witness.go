@@ -62,7 +62,7 @@ func mustDelayVote(tx *model.Tx, r *model.Resource) bool {
 	isOfflineDisk := func(o *model.Resource) bool { return replica.HasActiveDisk(o) && !tx.Online(o.Node) }
 	isKnownVoter := func(o *model.Resource) bool {
 		isDiskless := membership.IsInPeerConfig(o) && membership.IsDisklessForAllPeers(o)
-		// Voters that arrive together are all new. One that r will only meet later is not.
+		// A voter that is added in this transaction counts too if r joins only later.
 		return isDiskless && o.DRBD.HasVote() && (hadVote(o) || !isMember)
 	}
 	return slices.ContainsFunc(all, isOfflineDisk) && slices.ContainsFunc(all, isKnownVoter)
