@@ -278,6 +278,7 @@ func zoneScenarios(drbd []string) []Scenario {
 		{Name: "failures/zone-partition", Nodes: 4, Modules: drbd, Binaries: true, Run: zonePartition},
 		{Name: "failures/write-in-cut-off-zone", Nodes: 4, Modules: drbd, Binaries: true, Run: writeInCutOffZone},
 		{Name: "failures/stale-client", Modules: drbd, Binaries: true, Run: staleClient},
+		{Name: "failures/busy-client", Nodes: 4, Modules: drbd, Binaries: true, Run: busyClient},
 		{Name: "failures/zone-returns", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneReturns},
 		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
 		{Name: "failures/resync-under-client", Modules: drbd, Binaries: true, Run: resyncUnderClient},
