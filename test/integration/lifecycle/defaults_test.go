@@ -64,6 +64,28 @@ func TestOnlyADisklessPrimaryAndItsDisksWaitLonger(t *testing.T) {
 	})
 }
 
+func TestKOCountSuitsThePingTimeoutOfADisklessPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 4)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
+		c.HoldOpen("n4")
+		for _, step := range []struct{ timeout, koCount, want string }{
+			{"60", "0", "7"}, {"90", "0", "0"}, {"20", "1", "4"}, {"20", "9", "9"}, {"1", "0", "65"},
+		} {
+			c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+				"DrbdOptions/Net/timeout": step.timeout, "DrbdOptions/Net/ko-count": step.koCount}})
+			time.Sleep(time.Minute) // simulated time
+			want := "ko-count " + step.want + ";"
+			for node, connections := range map[string]int{"n4": 3, "n1": 1} {
+				if text := readResourceFile(t, c, node); strings.Count(text, want) < connections {
+					t.Errorf("%+v: %s does not have %q on %d connections:\n%s", step, node, want, connections, text)
+				}
+			}
+		}
+	})
+}
+
 func TestRoleOfADisklessNodeDoesNotEndADisconnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := clustertest.WithThreeReplicas(t, 4)

@@ -19,6 +19,8 @@ const (
 	quorumNoticeMargin = time.Second
 	// disklessPingInterval adds as little as possible to the pause that the longer timeout causes.
 	disklessPingInterval = time.Second
+	// defaultKOCount and maxKOCount are those of DRBD.
+	defaultKOCount, maxKOCount = 7, 200
 )
 
 // pingOptions determine when a connection counts as lost. They are in DRBD's units.
@@ -26,13 +28,20 @@ type pingOptions struct {
 	intervalSeconds, timeoutTenths int
 	// socketCheckTenths is how long a new connection waits before it is used, or 0 to follow the timeout.
 	socketCheckTenths int
+	// koCount is the number of send timeouts after which a peer is dropped, or 0 for no limit.
+	koCount int
 }
 
 // pingOptionsTo returns the options of the connection to a peer, or DRBD's defaults.
 func (r *Resource) pingOptionsTo(peer Node) pingOptions {
 	net := r.effectiveNet(peer)
 	return pingOptions{intervalSeconds: numberOr(net["ping-int"], 10), timeoutTenths: numberOr(net["ping-timeout"], 5),
-		socketCheckTenths: numberOr(net["socket-check-timeout"], 0)}
+		socketCheckTenths: numberOr(net["socket-check-timeout"], 0), koCount: numberOr(net["ko-count"], defaultKOCount)}
+}
+
+// sendTimeoutTenthsTo returns how long a send to a peer may block before DRBD pings it.
+func (r *Resource) sendTimeoutTenthsTo(peer Node) int {
+	return max(1, numberOr(r.effectiveNet(peer)["timeout"], 60))
 }
 
 func (o pingOptions) list() []Option {
@@ -40,6 +49,7 @@ func (o pingOptions) list() []Option {
 		{Name: "ping-int", Value: strconv.Itoa(o.intervalSeconds)},
 		{Name: "ping-timeout", Value: strconv.Itoa(o.timeoutTenths)},
 		{Name: "socket-check-timeout", Value: strconv.Itoa(o.socketCheckTenths)},
+		{Name: "ko-count", Value: strconv.Itoa(o.koCount)},
 	}
 }
 
@@ -69,11 +79,24 @@ func (p *planner) outlastDisks(r *Resource) {
 		}
 		usual, c := r.pingOptionsTo(n), r.connection(r.Local, n.Name)
 		longer.socketCheckTenths = cmp.Or(usual.socketCheckTenths, usual.timeoutTenths)
+		longer.koCount = koCountFor(longer.timeoutTenths, r.sendTimeoutTenthsTo(n), usual.koCount)
 		for _, o := range longer.list() {
 			c.Net = withOption(c.Net, o)
 		}
 		r.Connections = withConnection(r.Connections, c)
 	}
+}
+
+// koCountFor adapts the configured ko-count to a longer ping timeout. It must not end a connection before that timeout.
+// It must also set a limit if sends time out sooner than pings, because each send timeout restarts the ping timeout, so
+// that a dead peer would block I/O forever (DRBD 9.3.5, drbd_send_ping_wf). The send timeout cannot be raised instead:
+// an established connection keeps the one that it began with.
+func koCountFor(pingTimeoutTenths, sendTimeoutTenths, configured int) int {
+	if configured == 0 && sendTimeoutTenths > pingTimeoutTenths {
+		return 0
+	}
+	outlasting := (pingTimeoutTenths + sendTimeoutTenths - 1) / sendTimeoutTenths
+	return min(max(cmp.Or(configured, defaultKOCount), outlasting), maxKOCount)
 }
 
 // canStrandDisklessPrimary reports whether two other nodes can have quorum while a diskless node reaches a disk.
@@ -94,7 +117,7 @@ func (r *Resource) disklessPingOptions() pingOptions {
 }
 
 var (
-	pingOptionLine = regexp.MustCompile(`(?m)^\s*(ping-int|ping-timeout|socket-check-timeout) \d+;.*\n`)
+	pingOptionLine = regexp.MustCompile(`(?m)^\s*(ping-int|ping-timeout|socket-check-timeout|ko-count) \d+;.*\n`)
 	emptyNetBlock  = regexp.MustCompile(`(?m)^\s*net\s*\{\s*\}\n`)
 )
 
