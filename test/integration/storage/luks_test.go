@@ -91,3 +91,31 @@ func TestEncryptedVolume(t *testing.T) {
 		clustertest.AwaitDevice(t, n.Machine, clustertest.WebLUKSDevice, false)
 	})
 }
+
+func TestLockedPeersThatCostQuorumRaiseAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		const path = "/v1/encryption/passphrase"
+		c.Must("POST", path, v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.Must("PUT", "/v1/resource-groups/three", v1.ResourceGroupModify{
+			SelectFilter: &v1.AutoSelectFilter{LayerStack: []string{"DRBD", "LUKS", "STORAGE"}}})
+		c.Spawn("three", "data")
+		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
+		c.StopController()
+		c.StartController()
+		c.Reboot("n3")
+		if alerts := c.AlertsOfKind(v1.AlertSuspended); len(alerts) > 0 {
+			t.Errorf("with two of three disks: %+v", alerts)
+		}
+		c.Reboot("n2")
+		if _, isRaised := c.AlertAbout("I/O is suspended on n1."); !isRaised {
+			t.Errorf("with one of three disks: %+v", cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts)
+		}
+		c.Must("PATCH", path, "hush")
+		time.Sleep(time.Minute) // simulated time
+		if alerts := c.AlertsOfKind(v1.AlertSuspended); len(alerts) > 0 {
+			t.Errorf("after the unlock: %+v", alerts)
+		}
+	})
+}

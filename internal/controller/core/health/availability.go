@@ -98,7 +98,7 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 	var all, inUse []string
 	writable := false
 	for _, m := range h.members {
-		if !m.isReporting() {
+		if !m.isReporting() || m.isDown() {
 			continue
 		}
 		reasons := m.ioBlockReasons()
@@ -113,11 +113,25 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 	}
 	isOverdue := slices.ContainsFunc(h.members, member.isLinkOverdue) ||
 		slices.ContainsFunc(h.members, member.awaitsPeer)
-	// A peer that is offline is not about to connect.
-	if writable || (!isOverdue && len(h.nodesIn(ReplicaOffline)) == 0) {
+	if writable || (!isOverdue && !slices.ContainsFunc(h.members, h.staysAway)) {
 		return inUse
 	}
 	return all
+}
+
+// staysAway reports whether a disk is not about to connect: its node is offline, or cannot start it, as when it is
+// locked.
+func (h Health) staysAway(m member) bool {
+	state := h.Replicas.On(m.Node)
+	isStuck := (state == ReplicaStale || state == ReplicaFailed) && m.Created != nil
+	return state == ReplicaOffline || (isStuck && m.isDown())
+}
+
+// isDown reports whether a node says that DRBD does not run the replica.
+func (m member) isDown() bool {
+	hasDiskState := func(v model.VolumeStatus) bool { return v.DiskState != "" }
+	hasNoState := m.isReporting() && m.status.DRBD.Role == "" && len(m.status.DRBD.Suspended) == 0
+	return hasNoState && !slices.ContainsFunc(m.status.Volumes, hasDiskState)
 }
 
 // isLinkOverdue reports whether an online replica has been disconnected from a peer for too long.
