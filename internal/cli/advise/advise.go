@@ -96,6 +96,9 @@ func readState(ctx context.Context, c *cli.Call, node string) (clusterState, err
 	if s.resources, err = api.Resources.View(ctx, client.Filter("resources", names...)); err != nil {
 		return s, err
 	}
+	if s.snapshots, err = api.Snapshots.View(ctx, client.Filter("resources", names...)); err != nil {
+		return s, err
+	}
 	if s.pools, err = api.StoragePools.View(ctx); err != nil || !s.hasNode(node) {
 		return s, err
 	}
@@ -116,6 +119,7 @@ type clusterState struct {
 	definitions []v1.ResourceDefinition
 	groups      []v1.ResourceGroup
 	resources   []v1.ResourceWithVolumes
+	snapshots   []v1.Snapshot
 	pools       []v1.StoragePool
 	// stopped holds, by resource name, why the controller predicts that I/O stops without the node.
 	stopped map[string]string

@@ -62,6 +62,9 @@ func resourceIssues(prog string, s clusterState) []issue {
 		case isUnreplicated(diskful):
 			// Without DRBD, the replica count cannot be corrected: deleting a disk would destroy its data,
 			// and an added disk would be empty.
+		case desired > 0 && len(diskful) == 0 && s.hasSnapshots(d.Name):
+			out = append(out, issue{tooFew, d.Name, "Resource has only snapshots; new replicas would be empty.",
+				fmt.Sprintf("%s snapshot list -r %s", prog, d.Name)})
 		case desired > 0 && len(diskful) < desired:
 			out = append(out, issue{tooFew, d.Name, fmt.Sprintf("Resource expected to have %d replicas, got only %d.",
 				desired, len(diskful)),
@@ -79,6 +82,10 @@ func resourceIssues(prog string, s clusterState) []issue {
 		out = append(out, s.disklessIssues(prog, d, diskless)...)
 	}
 	return out
+}
+
+func (s clusterState) hasSnapshots(name string) bool {
+	return slices.ContainsFunc(s.snapshots, func(o v1.Snapshot) bool { return cli.SameName(o.ResourceName, name) })
 }
 
 // isUnreplicated reports whether the disks of a resource have no DRBD layer.
