@@ -76,7 +76,7 @@ func (s *Server) ensureLocalSnapshot(
 	snap, err = s.cfg.Client.Snapshots.Get(ctx, volume, name)
 	switch {
 	case err == nil:
-		return snap, false, nil
+		return snap, false, checkSettled(snap)
 	case !client.IsNotFound(err):
 		return snap, false, rpcError(err, "cannot get the snapshot of volume %s", volume)
 	case failure != nil:
@@ -87,7 +87,7 @@ func (s *Server) ensureLocalSnapshot(
 	snap = v1.Snapshot{Name: name, ResourceName: volume}
 	reply, err := s.cfg.Client.Snapshots.Create(ctx, volume, snap)
 	if err != nil {
-		return snap, false, rpcError(err, "cannot take a snapshot of volume %s", volume)
+		return snap, false, snapshotError(err, "cannot take a snapshot of volume %s", volume)
 	}
 	s.logWarnings(name, reply)
 	return snap, true, nil

@@ -60,7 +60,7 @@ func (s *Server) CreateVolumeGroupSnapshot(
 		}
 		reply, err := s.cfg.Client.Snapshots.CreateMulti(ctx, in)
 		if err != nil {
-			return nil, rpcError(err, "cannot take a group snapshot of %d volumes", len(in.Snapshots))
+			return nil, snapshotError(err, "cannot take a group snapshot of %d volumes", len(in.Snapshots))
 		}
 		s.logWarnings(name, reply)
 		if snaps, err = s.snapshotsNamed(ctx, name); err != nil {
@@ -69,6 +69,9 @@ func (s *Server) CreateVolumeGroupSnapshot(
 	}
 	var sources []string
 	for _, snap := range snaps {
+		if err := checkSettled(snap); err != nil {
+			return nil, err
+		}
 		sources = append(sources, snap.ResourceName)
 	}
 	if sources = slices.Compact(sources); !slices.Equal(sources, resources) {

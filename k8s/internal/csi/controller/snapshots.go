@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -60,7 +61,7 @@ func (s *Server) CreateSnapshot(
 	}
 	reply, err := s.cfg.Client.Snapshots.Create(ctx, volume, v1.Snapshot{Name: name, ResourceName: volume})
 	if err != nil {
-		return nil, rpcError(err, "cannot take a snapshot of volume %s", volume)
+		return nil, snapshotError(err, "cannot take a snapshot of volume %s", volume)
 	}
 	s.logWarnings(name, reply)
 	snap, err := s.cfg.Client.Snapshots.Get(ctx, volume, name)
@@ -81,7 +82,40 @@ func (s *Server) logWarnings(snapshot string, reply *client.Reply) {
 	}
 }
 
+// snapshotError is rpcError for a request that takes snapshots. If a satellite is offline, none remains, so the code is
+// final: Kubernetes still retries, and the user can delete the VolumeSnapshot meanwhile.
+func snapshotError(err error, format string, args ...any) error {
+	out := rpcError(err, format, args...)
+	refusal, isAPIError := errors.AsType[*client.APIError](err)
+	if isAPIError && refusal.Has(v1.FailNotConnected) && status.Code(out) == codes.Internal {
+		return status.Error(codes.FailedPrecondition, status.Convert(out).Message())
+	}
+	return out
+}
+
+// checkSettled fails while the controller is still taking or deleting the snapshot of an earlier attempt. One that is
+// being taken must not get a final code, or Kubernetes could forget it.
+func checkSettled(snap v1.Snapshot) error {
+	switch {
+	case slices.Contains(snap.Flags, "DELETE"):
+		return status.Errorf(codes.FailedPrecondition,
+			"snapshot %s of volume %s is left from an earlier attempt, and is taken again once it has been deleted",
+			snap.Name, snap.ResourceName)
+	case !slices.Contains(snap.Flags, "SUCCESSFUL") && !hasFailedFlag(snap):
+		return status.Errorf(codes.Aborted, "snapshot %s of volume %s is still being taken",
+			snap.Name, snap.ResourceName)
+	}
+	return nil
+}
+
+func hasFailedFlag(snap v1.Snapshot) bool {
+	return slices.ContainsFunc(snap.Flags, func(f string) bool { return strings.HasPrefix(f, "FAILED") })
+}
+
 func (s *Server) snapshotResponse(snap v1.Snapshot) (*csi.CreateSnapshotResponse, error) {
+	if err := checkSettled(snap); err != nil {
+		return nil, err
+	}
 	out, ok := snapshotToCSI(snap)
 	if !ok {
 		return nil, status.Errorf(codes.Internal,
@@ -93,9 +127,7 @@ func (s *Server) snapshotResponse(snap v1.Snapshot) (*csi.CreateSnapshotResponse
 
 // snapshotToCSI converts a snapshot to a CSI snapshot. It returns false if the snapshot failed.
 func snapshotToCSI(snap v1.Snapshot) (*csi.Snapshot, bool) {
-	if len(snap.VolumeDefinitions) == 0 || slices.ContainsFunc(snap.Flags, func(f string) bool {
-		return strings.HasPrefix(f, "FAILED")
-	}) {
+	if len(snap.VolumeDefinitions) == 0 || hasFailedFlag(snap) {
 		return nil, false
 	}
 	out := &csi.Snapshot{SourceVolumeId: sourceVolumeID(snap), SizeBytes: snap.VolumeDefinitions[0].SizeKiB * 1024,
