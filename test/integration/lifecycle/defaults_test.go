@@ -71,7 +71,7 @@ func TestKOCountSuitsThePingTimeoutOfADisklessPrimary(t *testing.T) {
 		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
 		c.HoldOpen("n4")
 		for _, step := range []struct{ timeout, koCount, want string }{
-			{"60", "0", "7"}, {"90", "0", "0"}, {"20", "1", "4"}, {"20", "9", "9"}, {"1", "0", "65"},
+			{"60", "0", "7"}, {"90", "0", "7"}, {"20", "1", "4"}, {"20", "9", "9"}, {"1", "0", "65"},
 		} {
 			c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
 				"DrbdOptions/Net/timeout": step.timeout, "DrbdOptions/Net/ko-count": step.koCount}})

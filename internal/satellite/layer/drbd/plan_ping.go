@@ -88,13 +88,10 @@ func (p *planner) outlastDisks(r *Resource) {
 }
 
 // koCountFor adapts the configured ko-count to a longer ping timeout. It must not end a connection before that timeout.
-// It must also set a limit if sends time out sooner than pings, because each send timeout restarts the ping timeout, so
-// that a dead peer would block I/O forever (DRBD 9.3.5, drbd_send_ping_wf). The send timeout cannot be raised instead:
-// an established connection keeps the one that it began with.
+// It must also set a limit, because each send timeout restarts the ping timeout, so that a dead peer would block I/O
+// forever (DRBD 9.3.5, drbd_send_ping_wf). A long send timeout does not rule that out: an established connection keeps
+// the one that it began with.
 func koCountFor(pingTimeoutTenths, sendTimeoutTenths, configured int) int {
-	if configured == 0 && sendTimeoutTenths > pingTimeoutTenths {
-		return 0
-	}
 	outlasting := (pingTimeoutTenths + sendTimeoutTenths - 1) / sendTimeoutTenths
 	return min(max(cmp.Or(configured, defaultKOCount), outlasting), maxKOCount)
 }
