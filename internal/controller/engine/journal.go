@@ -94,7 +94,8 @@ func (j *journal) put(key string, e v1.JournalEntry) {
 func (e *Engine) journalEntry(rev uint64, done []evaluatedRequest, changes []store.Change) v1.JournalEntry {
 	out := v1.JournalEntry{Revision: int64(rev), Time: e.cfg.Now().UTC()}
 	for _, d := range done {
-		if d.tx.Actor != "" && !slices.Contains(out.Actors, d.tx.Actor) {
+		// A status report can share a batch with a change that it has not made.
+		if d.tx.Actor != "" && d.tx.HasDurableChanges() && !slices.Contains(out.Actors, d.tx.Actor) {
 			out.Actors = append(out.Actors, d.tx.Actor)
 		}
 	}

@@ -91,6 +91,7 @@ func TestJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithoutDRBD(t)
 		defer c.Close()
+		time.Sleep(time.Minute) // simulated time; the changes that follow the start must not share the revision
 		c.Must("PUT", "/v1/key-value-store/notes", v1.KeyValueStoreModify{OverrideProps: map[string]string{"a": "1"}})
 		rev := c.World().Rev
 		c.StopController()
