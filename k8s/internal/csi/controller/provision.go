@@ -121,8 +121,8 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	if err != nil {
 		return err
 	}
-	if _, err := s.snapshotResponse(snap); err != nil {
-		return err
+	if _, isUsable := snapshotToCSI(snap); !isUsable {
+		return failedSnapshotError(snap)
 	}
 	if !slices.Contains(snap.Flags, "SUCCESSFUL") {
 		return status.Errorf(codes.Unavailable,

@@ -118,11 +118,14 @@ func (s *Server) snapshotResponse(snap v1.Snapshot) (*csi.CreateSnapshotResponse
 	}
 	out, ok := snapshotToCSI(snap)
 	if !ok {
-		return nil, status.Errorf(codes.Internal,
-			"snapshot %s of volume %s failed (%v); delete it and create a new one",
-			snap.Name, snap.ResourceName, snap.Flags)
+		return nil, failedSnapshotError(snap)
 	}
 	return &csi.CreateSnapshotResponse{Snapshot: out}, nil
+}
+
+func failedSnapshotError(snap v1.Snapshot) error {
+	return status.Errorf(codes.Internal, "snapshot %s of volume %s failed (%v); delete it and create a new one",
+		snap.Name, snap.ResourceName, snap.Flags)
 }
 
 // snapshotToCSI converts a snapshot to a CSI snapshot. It returns false if the snapshot failed.

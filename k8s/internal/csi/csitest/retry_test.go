@@ -28,6 +28,35 @@ func (c fixture) expectSnapshotErrors(server *controller.Server, want codes.Code
 	c.expectError(err, want, wantMessage)
 }
 
+// withSnapshotFlags takes the snapshot "snapshot-1" of pvc-1, and returns a driver that sees it with other flags.
+func withSnapshotFlags(t *testing.T, flags string) (fixture, *controller.Server) {
+	t.Helper()
+	c := newFixture(t)
+	must(c.storage.Encryption.Create(t.Context(), "hush"))
+	c.create(newRequest("pvc-1", "n1", nil))
+	must(c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1"}))
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		response := httptest.NewRecorder()
+		r.Header.Del("Accept-Encoding")
+		c.sim.Controller().API().ServeHTTP(response, r)
+		w.WriteHeader(response.Code)
+		_, _ = w.Write([]byte(strings.ReplaceAll(response.Body.String(), `"SUCCESSFUL"`, flags)))
+	}))
+	t.Cleanup(proxy.Close)
+	return c, controller.New(controller.Config{
+		Client: must(client.New(client.Config{Controllers: []string{proxy.URL}})),
+		Log:    slog.New(slog.DiscardHandler),
+	})
+}
+
+func TestRestoreWaitsForAnIncompleteSnapshot(t *testing.T) {
+	c, server := withSnapshotFlags(t, "")
+	r := newRequest("pvc-2", "n1", nil)
+	r.VolumeContentSource = snapshotSource("snapshot-1")
+	_, err := server.CreateVolume(t.Context(), r)
+	c.expectError(err, codes.Unavailable, "not complete yet")
+}
+
 // TestRetryFindsAnUnsettledSnapshot repeats a request whose first attempt has outlasted the sidecar's timeout.
 func TestRetryFindsAnUnsettledSnapshot(t *testing.T) {
 	for flags, want := range map[string]struct {
@@ -39,22 +68,7 @@ func TestRetryFindsAnUnsettledSnapshot(t *testing.T) {
 		`"SUCCESSFUL","DELETE"`: {codes.FailedPrecondition, "earlier attempt"},
 	} {
 		t.Run("flags"+strings.ReplaceAll(flags, `"`, ""), func(t *testing.T) {
-			c := newFixture(t)
-			must(c.storage.Encryption.Create(t.Context(), "hush"))
-			c.create(newRequest("pvc-1", "n1", nil))
-			must(c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1"}))
-			proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				response := httptest.NewRecorder()
-				r.Header.Del("Accept-Encoding")
-				c.sim.Controller().API().ServeHTTP(response, r)
-				w.WriteHeader(response.Code)
-				_, _ = w.Write([]byte(strings.ReplaceAll(response.Body.String(), `"SUCCESSFUL"`, flags)))
-			}))
-			defer proxy.Close()
-			server := controller.New(controller.Config{
-				Client: must(client.New(client.Config{Controllers: []string{proxy.URL}})),
-				Log:    slog.New(slog.DiscardHandler),
-			})
+			c, server := withSnapshotFlags(t, flags)
 			c.expectSnapshotErrors(server, want.code, want.message)
 		})
 	}
