@@ -4,6 +4,26 @@ set -eu
 n=${HOSTNAME#n} d=/k8s/$HOSTNAME
 start() { setsid "$@" >>"$d/$1.log" 2>&1 </dev/null & }
 
+# Every switch between processes empties the emulator's address caches, and the short sleeps of Go programs cause more than
+# a thousand per second. Later timers and longer time slices cut them to a tenth, and double the speed of a busy node.
+reduce_context_switches() {
+  local sched=/sys/kernel/debug/sched
+  echo 10000000 >/proc/self/timerslack_ns # inherited by everything that this script starts
+  mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug
+  echo NO_WAKEUP_PREEMPTION >$sched/features
+  echo none >$sched/preempt
+  if [ -e $sched/base_slice_ns ]; then # since Linux 6.6
+    echo 20000000 >$sched/base_slice_ns
+  else
+    echo 20000000 >$sched/min_granularity_ns
+    echo 60000000 >$sched/latency_ns
+  fi
+}
+
+if grep -q 'QEMU TCG' /proc/cpuinfo; then
+  reduce_context_switches
+  export GOGC=400 # for the kubelet and containerd; containers do not inherit it
+fi
 modprobe -a overlay br_netfilter nf_tables
 mkdir -p /k8s/{upper,work,kubelet} /var/lib/kubelet "$d/cd"
 cp -an /k8s/{bin,sbin,lib} /k8s/usr 2>/dev/null || true # Debian's packages use both paths
