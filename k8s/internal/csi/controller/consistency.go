@@ -118,7 +118,7 @@ func (s *Server) provisionMember(ctx context.Context, spec volumeSpec, isAdded b
 		if err := s.createEmpty(ctx, spec, true); err != nil {
 			return 0, err
 		}
-		if err := s.checkReplicas(ctx, spec); err != nil {
+		if err := s.awaitReplicas(ctx, spec); err != nil {
 			return 0, err
 		}
 	}

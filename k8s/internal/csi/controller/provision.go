@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-const clonePollInterval = 500 * time.Millisecond
+const pollInterval = 500 * time.Millisecond
 
 // provision creates the resource definition unless it exists, then the volume and its replicas. It returns
 // the size in KiB.
@@ -45,31 +45,10 @@ func (s *Server) provision(ctx context.Context, spec volumeSpec, exists bool) (i
 	if err := s.place(ctx, spec, nodes); err != nil {
 		return 0, err
 	}
-	if err := s.checkReplicas(ctx, spec); err != nil {
+	if err := s.awaitReplicas(ctx, spec); err != nil {
 		return 0, err
 	}
 	return s.ensureSize(ctx, spec)
-}
-
-// checkReplicas fails if a satellite could not create a replica or its file system. When a request is
-// retried, the replicas already exist, so placement succeeds regardless of their state.
-func (s *Server) checkReplicas(ctx context.Context, spec volumeSpec) error {
-	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", spec.id))
-	if err != nil {
-		return rpcError(err, "cannot list the replicas of volume %s", spec.id)
-	}
-	for _, r := range replicas {
-		for _, v := range r.Volumes {
-			if v.VolumeNumber == spec.number && slices.ContainsFunc(v.Reports, func(rc v1.ApiCallRc) bool {
-				return rc.RetCode.IsError()
-			}) {
-				// This code causes the volume to be rolled back, and lets Kubernetes choose another node.
-				return status.Errorf(codes.ResourceExhausted, "volume %s cannot be created on node %s: %s",
-					spec.id, r.NodeName, (&client.APIError{RCs: v.Reports}).Detailed())
-			}
-		}
-	}
-	return nil
 }
 
 // createEmpty creates a volume without content. The storage controller creates its file system.
@@ -204,7 +183,7 @@ func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, 
 			return err
 		}
 	}
-	tick := time.NewTicker(clonePollInterval)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		st, err := s.cfg.Client.ResourceDefinitions.CloneStatus(ctx, source, spec.id)

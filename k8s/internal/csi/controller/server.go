@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
@@ -42,6 +43,8 @@ type Config struct {
 	// NFSNamespace is the namespace of the NFS servers for ReadWriteMany file systems. It is empty if they
 	// are disabled.
 	NFSNamespace string
+	// ReplicaTimeout is how long a request waits for the replicas of a new volume. Zero selects the default.
+	ReplicaTimeout time.Duration
 	// Version is the driver version, which is recorded on new volumes.
 	Version string
 	Log     *slog.Logger

@@ -213,7 +213,7 @@ func (s *Server) targetPool(ctx context.Context, spec volumeSpec, pools map[stri
 
 // awaitRestore waits until the data of a restored volume has been copied, if that is necessary.
 func (s *Server) awaitRestore(ctx context.Context, id string) error {
-	tick := time.NewTicker(clonePollInterval)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		ops, err := s.cfg.Client.Operations.List(ctx, client.Filter("resources", id),
