@@ -136,7 +136,8 @@ func (r *restorer) find() (none v1.TrashEntry, _ error) {
 	}
 	switch len(chosen) {
 	case 0:
-		return none, fmt.Errorf("claim %s is not in the trash; see 'kubectl linstor trash list'", r.claim)
+		return none, fmt.Errorf("claim %s is not in the trash, or has already been restored; "+
+			"see 'kubectl get pvc' and 'kubectl linstor trash list'", r.claim)
 	case 1:
 		return chosen[0], nil
 	}
@@ -154,8 +155,8 @@ func (r *restorer) checkNames(pv *record.Volume) (hasVolume, hasClaim bool, _ er
 		return false, false, fmt.Errorf("cannot get claim %s: %w", ref.Name, err)
 	}
 	if claim != "" && claim != "PersistentVolumeClaim:"+name {
-		return false, false, fmt.Errorf("claim %s/%s already exists, so nothing was restored; delete it first, "+
-			"or choose another name with --as", ref.Namespace, ref.Name)
+		return false, false, fmt.Errorf("claim %s/%s already exists, so nothing was restored; "+
+			"scale its workload to zero and delete the claim, or choose another name with --as", ref.Namespace, ref.Name)
 	}
 	volume, err := r.kubectl("", "get", "pv/"+name, "--ignore-not-found",
 		"--output=jsonpath={.status.phase}:{.spec.claimRef.namespace}/{.spec.claimRef.name}")

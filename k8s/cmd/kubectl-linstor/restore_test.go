@@ -139,7 +139,7 @@ func TestRestoreClaim(t *testing.T) {
 		}
 		f.expectError("is not in the trash", "other/db")
 		f.responses["get pvc/db"] = "PersistentVolumeClaim:pvc-2"
-		f.expectError("claim shop/db already exists", "shop/db")
+		f.expectError("claim shop/db already exists, so nothing was restored; scale its workload to zero", "shop/db")
 		f.responses["get pv/"] = "Released:shop/copy"
 		f.expectError("still exists", "shop/db", "--as", "copy")
 		f.responses["get pv/"], f.failing = "", "wait"
