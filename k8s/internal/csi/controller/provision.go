@@ -253,6 +253,11 @@ func (s *Server) ensureSize(ctx context.Context, spec volumeSpec) (int64, error)
 	if spec.source == nil && vd.SizeKiB >= spec.sizeKiB {
 		return vd.SizeKiB, nil
 	}
+	if vd.SizeKiB < spec.sizeKiB {
+		if err := s.checkFirstSync(ctx, spec); err != nil {
+			return 0, err
+		}
+	}
 	size := max(vd.SizeKiB, spec.sizeKiB)
 	return size, s.grow(ctx, spec.id, spec.number, size)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -73,4 +74,27 @@ func creationError(spec volumeSpec, replicas []v1.ResourceWithVolumes) error {
 		}
 	}
 	return nil
+}
+
+// checkFirstSync postpones growing a copy until its new replicas have the data. The storage controller would refuse,
+// and that would roll the volume back, so a copy whose sync outlasts a request would never be completed.
+func (s *Server) checkFirstSync(ctx context.Context, spec volumeSpec) error {
+	disks, err := s.listDiskful(ctx, spec.id)
+	if err != nil {
+		return err
+	}
+	isOffline := func(r v1.ResourceWithVolumes) bool { return r.State == nil }
+	i := slices.IndexFunc(disks, isSyncing)
+	if i < 0 || slices.ContainsFunc(disks, isOffline) { // starting again avoids a failed node
+		return nil
+	}
+	return status.Errorf(codes.Unavailable,
+		"volume %s grows to the size of the claim when node %s has received its data", spec.id, disks[i].NodeName)
+}
+
+func isSyncing(r v1.ResourceWithVolumes) bool {
+	return slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {
+		return v.State != nil &&
+			(v.State.DiskState == "Inconsistent" || strings.HasPrefix(v.State.DiskState, "SyncTarget"))
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -35,8 +36,16 @@ func gainsDiskAfter(last int32) slowReplica {
 // retryCreation repeats a request whose first attempt has placed three replicas and then outlasted the sidecar's
 // timeout. It returns the number of nodes on which the volume can be used.
 func retryCreation(c fixture, timeout time.Duration, change slowReplica) (int, error) {
-	request := newRequest("pvc-1", "n1", map[string]string{"placementCount": "3", "allowRemoteVolumeAccess": "false"})
+	request := threeReplicas("pvc-1")
 	c.create(request)
+	return retryRequest(c, request, timeout, change)
+}
+
+func threeReplicas(name string) *csi.CreateVolumeRequest {
+	return newRequest(name, "n1", map[string]string{"placementCount": "3", "allowRemoteVolumeAccess": "false"})
+}
+
+func retryRequest(c fixture, request *csi.CreateVolumeRequest, timeout time.Duration, change slowReplica) (int, error) {
 	must(c.storage.ResourceDefinitions.Modify(c.t.Context(), "pvc-1",
 		v1.ResourceDefinitionModify{DeleteProps: []string{record.PropCompleted}}))
 	var views atomic.Int32
@@ -96,4 +105,28 @@ func TestRetryNoticesALateFailure(t *testing.T) {
 		}
 	})
 	c.expectError(err, codes.ResourceExhausted, "lvcreate failed")
+}
+
+// TestRetryKeepsACopyThatIsSyncing restores into a larger claim. The first attempt has ended before the volume grew.
+func TestRetryKeepsACopyThatIsSyncing(t *testing.T) {
+	c := newFixture(t)
+	c.create(threeReplicas("pvc-0"))
+	must(c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-0"}))
+	request := threeReplicas("pvc-1")
+	request.VolumeContentSource = snapshotSource("snapshot-1")
+	c.create(request)
+	before := must(c.storage.ResourceDefinitions.Get(t.Context(), "pvc-1")).UUID
+	request.CapacityRange.RequiredBytes *= 2
+	_, err := retryRequest(c, request, time.Hour, func(r *v1.ResourceWithVolumes, _ int32) {
+		if r.Name == "pvc-1" && len(r.Volumes) > 0 {
+			r.Volumes[0].State.DiskState = "Inconsistent"
+		}
+	})
+	c.expectError(err, codes.Unavailable, "when node n3 has received its data")
+	if got := c.create(request).GetCapacityBytes(); got != request.GetCapacityRange().GetRequiredBytes() {
+		t.Errorf("the volume has %d bytes after the sync, want the size of the claim", got)
+	}
+	if must(c.storage.ResourceDefinitions.Get(t.Context(), "pvc-1")).UUID != before {
+		t.Error("the restore began again")
+	}
 }
