@@ -49,7 +49,8 @@ const maxDecisions = 8
 // once, so that the quorum rule never sees an intermediate state.
 func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 	// If no node was found earlier, do not search again on every report. See NeedsRevisit for the retry.
-	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All
+	hasFreedNode := len(replica.Replicas(tx.Base(), d.Name)) > len(replicas(tx, d.Name))
+	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All || hasFreedNode
 	for range maxDecisions {
 		in := risk.TiebreakerInput(tx.World, d)
 		in.Members = excludeEarlierDeletions(tx, d, in.Members)

@@ -124,6 +124,10 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 		return drbd.QuorumDecision{Value: drbd.QuorumMajority,
 			Reason: "Quorum of resource '" + in.Resource + "' stays majority: the disks that are online may be behind."}
 	}
+	if node := departingVoter(w, in.Resource); isOn && in.AutoTiebreaker && node != "" {
+		return drbd.QuorumDecision{Value: drbd.QuorumMajority, Reason: "Quorum of resource '" + in.Resource +
+			"' stays majority: node '" + node + "' can break the tie again once its diskless replica has been deleted."}
+	}
 	for _, lone := range membership.LoneDisks(w, in.Resource) {
 		mayBeOlder := func(r *model.Resource) bool { return r != lone && HasActiveDisk(r) && !IsIncomplete(w, r) }
 		if (lone.Inactive || isOn) && slices.ContainsFunc(Replicas(w, in.Resource), mayBeOlder) {
@@ -132,6 +136,27 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 		}
 	}
 	return decision
+}
+
+// departingVoter returns a node whose diskless replica was the third vote of two disks and is being deleted, or "".
+// Drivers delete the replica of a node that has failed. That must have the same effect as the failure of a tiebreaker,
+// which keeps quorum on until the node is evicted.
+func departingVoter(w *model.World, definition string) (node string) {
+	disks := 0
+	for r := range w.Resources.Under(definition) {
+		wasVoter := r.Diskless == model.DRBDDiskless && r.DRBD != nil && !r.DRBD.Client && !r.Inactive
+		n, exists := w.Nodes.Get(r.Node)
+		switch {
+		case HasActiveDisk(r):
+			disks++
+		case wasVoter && r.Deleting != nil && exists && !n.Evicted:
+			node = r.Node
+		}
+	}
+	if disks != 2 {
+		return ""
+	}
+	return node
 }
 
 // isRunningAlone reports whether the lone disk is active and no other disk has connected to it. Quorum would stop its
