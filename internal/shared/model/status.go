@@ -294,6 +294,13 @@ func (w *World) Online(node string) bool {
 	return ok && st.State == ConnOnline
 }
 
+// LiveStatus returns the status of a replica if it shows the present state. A node is online again before it has
+// reported on all replicas, and until then they show the disks and connections from before its restart.
+func (w *World) LiveStatus(definition, node string) (*ResourceStatus, bool) {
+	st, ok := w.ResourceStatus.Get(definition, node)
+	return st, ok && w.Online(node) && !st.PredatesRestart
+}
+
 // SnapshotLost reports whether a snapshot was taken on a node but is now missing from its storage.
 func (w *World) SnapshotLost(s *SnapshotDefinition, n SnapshotNode) bool {
 	if n.Created == nil || n.Deleting != nil {

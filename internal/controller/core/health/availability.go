@@ -70,7 +70,7 @@ func (m member) linkState(peer string) (state string, ok bool) {
 // isReporting reports whether a replica is active and its node currently reports the DRBD state.
 func (m member) isReporting() bool {
 	active := m.online && m.Deleting == nil && !m.Inactive
-	return active && m.status != nil && m.status.DRBD != nil
+	return active && m.status != nil && m.status.DRBD != nil && !m.status.PredatesRestart
 }
 
 // ioBlockReasons returns DRBD's reasons for suspending or failing I/O on a node.

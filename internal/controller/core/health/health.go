@@ -208,12 +208,12 @@ func replicaState(w *model.World, d *model.Definition, m member, replicated bool
 	switch {
 	case !m.online && w.IsNodeRevoked(r.Node):
 		return ReplicaOffline // its peers only repeat what it claims, and it is no longer trusted
-	case !m.online:
+	case !m.online, st != nil && st.PredatesRestart:
 		if replicated && isSeenUpToDate(w, r) && !replica.HasLostStorage(w, r) {
-			// Only the satellite is offline, and DRBD keeps replicating.
+			// Only the satellite is or was offline, and DRBD keeps replicating.
 			return ReplicaHealthy
 		}
-		if IsNodePending(w, r.Node) {
+		if m.online || IsNodePending(w, r.Node) {
 			return ReplicaPending
 		}
 		return ReplicaOffline
@@ -291,8 +291,8 @@ func isSyncTarget(st *model.ResourceStatus) bool {
 // isSeenUpToDate reports whether another node is connected to r and sees its disks as UpToDate.
 func isSeenUpToDate(w *model.World, r *model.Resource) bool {
 	for o := range w.Resources.Under(r.Definition) {
-		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-		if !ok || st.DRBD == nil || !w.Online(o.Node) {
+		st, isLive := replica.LiveDRBDStatus(w, o.Definition, o.Node)
+		if !isLive {
 			continue
 		}
 		for _, l := range st.DRBD.Links {

@@ -8,6 +8,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -50,7 +51,7 @@ func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *mo
 		vs, _ := st.Volume(v.Number)
 		out.DRBDVolumes = append(out.DRBDVolumes, drbdVolume(d, v, vs))
 	}
-	if st == nil || st.DRBD == nil || !w.Online(r.Node) {
+	if _, isLive := replica.LiveDRBDStatus(w, r.Definition, r.Node); !isLive {
 		return out
 	}
 	out.PromotionScore, out.MayPromote = int32(st.DRBD.PromotionScore), st.DRBD.MayPromote

@@ -28,7 +28,7 @@ func Resource(w *model.World, r *model.Resource) v1.Resource {
 	if r.Created != nil {
 		out.CreateTimestamp = r.Created.UnixMilli()
 	}
-	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && w.Online(r.Node) {
+	if st, isLive := w.LiveStatus(r.Definition, r.Node); isLive {
 		out.State = &v1.ResourceState{InUse: st.InUse, NoQuorum: slices.ContainsFunc(st.Volumes, hasNoQuorum)}
 		if st.DRBD != nil {
 			out.State.Suspended = st.DRBD.Suspended
@@ -137,7 +137,7 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
 		out.StoragePoolName, out.ProviderKind = p.Name, p.Kind
 	}
-	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
+	st, isLive := w.LiveStatus(r.Definition, r.Node)
 	vs, known := st.Volume(v.Number)
 	out.LayerDataList = volumeLayers(d, r, v, vs)
 	out.Flags = volumeFlags(d, r, v, vs)
@@ -156,7 +156,6 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	out.DevicePath = vs.DevicePath
 	allocated, usable := vs.AllocatedKiB, vs.UsableKiB
 	out.AllocatedSizeKiB, out.UsableSizeKiB = &allocated, &usable
-	online := w.Online(r.Node)
 	disk := vs.DiskState
 	// A replica that has just joined or was just activated has no DRBD device yet, so its report describes
 	// the backing storage. That is the final state only for a replica that is inactive or does not own its
@@ -166,10 +165,10 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	if membership.IsJoining(r) || storageOnly {
 		disk, out.DevicePath = diskStateAttaching, ""
 	}
-	if online && disk != "" {
+	if isLive && disk != "" {
 		out.State = &v1.VolumeState{DiskState: disk, ReplicationStates: replicationStates(st.DRBD, v.Number)}
 	}
-	if online && st.Problem != nil {
+	if isLive && st.Problem != nil {
 		out.Reports = []v1.ApiCallRc{*st.Problem}
 	}
 	if isLocked(w, r, vs) {

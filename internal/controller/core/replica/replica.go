@@ -308,11 +308,10 @@ func IsUpWithoutPeer(w *model.World, definition, node, peer string) bool {
 	return isRunning && !reportsConnected(st, peer)
 }
 
-// LiveDRBDStatus returns the status of a replica if it shows the present state of DRBD. A node is online again before
-// it has reported on all replicas, and until then they show the connections from before its restart.
+// LiveDRBDStatus is model.World.LiveStatus for a replica on which DRBD is running.
 func LiveDRBDStatus(w *model.World, definition, node string) (*model.ResourceStatus, bool) {
-	st, ok := w.ResourceStatus.Get(definition, node)
-	return st, ok && st.DRBD != nil && w.Online(node) && !st.PredatesRestart
+	st, isLive := w.LiveStatus(definition, node)
+	return st, isLive && st.DRBD != nil
 }
 
 // IsConnected reports whether an online node reports a DRBD connection to the peer.
@@ -401,6 +400,12 @@ func isRetainingDisk(w *model.World, r *model.Resource) bool {
 // RunsWithoutSatellite reports whether the node of r has been found offline, although a peer is connected to it.
 func RunsWithoutSatellite(w *model.World, r *model.Resource) bool {
 	return !w.Online(r.Node) && !IsNodeUndecided(w, r.Node) && isConnectedToAnyPeer(w, r)
+}
+
+// RunsUnobserved reports whether a peer is connected to r, although the present state of r is unknown.
+func RunsUnobserved(w *model.World, r *model.Resource) bool {
+	_, isLive := w.LiveStatus(r.Definition, r.Node)
+	return !isLive && isConnectedToAnyPeer(w, r)
 }
 
 // IsConfirmedDisconnected reports whether at least one peer has reported its DRBD state and no peer is

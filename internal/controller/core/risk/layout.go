@@ -72,7 +72,13 @@ func Of(w *model.World, d *model.Definition) Layout {
 		isActive := !r.Inactive && !membership.IsLeaving(r) && !membership.IsExcluded(r)
 		l.disks.addIf(r.Diskless == model.Diskful && isActive, i)
 		l.addVote(i, r)
-		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && isActive && w.Online(r.Node) {
+		st, isLive := w.LiveStatus(d.Name, r.Node)
+		if st == nil || !isActive || !w.Online(r.Node) {
+			continue
+		}
+		// After a restart, a node may still use the resource, but nothing can rely on it until it has reported.
+		l.inUse.addIf(st.InUse != nil && *st.InUse, i)
+		if isLive {
 			l.addReport(i, d, st)
 			l.upToDate.addIf(l.disks.has(i) && replica.HoldsData(w, r, st), i)
 			l.full.addIf(l.disks.has(i) && replica.IsInFullPool(w, r), i)
@@ -94,7 +100,6 @@ func (l *Layout) addVote(i int, r *model.Resource) {
 
 func (l *Layout) addReport(i int, d *model.Definition, st *model.ResourceStatus) {
 	l.running.add(i)
-	l.inUse.addIf(st.InUse != nil && *st.InUse, i)
 	if st.DRBD == nil {
 		return
 	}
