@@ -95,7 +95,9 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 				&corev1.Pod{}:              {Label: reconcile.ComponentPodSelector(), Transform: reconcile.TrimPod},
 			},
 		},
-		Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
+		Client: client.Options{Cache: &client.CacheOptions{
+			DisableFor: []client.Object{&corev1.Secret{}, &corev1.PersistentVolumeClaim{}},
+		}},
 	})
 	if err != nil {
 		return fmt.Errorf("cannot create the controller manager: %w", err)

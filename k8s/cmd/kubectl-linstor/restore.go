@@ -156,7 +156,8 @@ func (r *restorer) checkNames(pv *record.Volume) (hasVolume, hasClaim bool, _ er
 	}
 	if claim != "" && claim != "PersistentVolumeClaim:"+name {
 		return false, false, fmt.Errorf("claim %s/%s already exists, so nothing was restored; "+
-			"scale its workload to zero and delete the claim, or choose another name with --as", ref.Namespace, ref.Name)
+			"scale its workload to zero and delete the claim, or choose another name with --as",
+			ref.Namespace, ref.Name)
 	}
 	volume, err := r.kubectl("", "get", "pv/"+name, "--ignore-not-found",
 		"--output=jsonpath={.status.phase}:{.spec.claimRef.namespace}/{.spec.claimRef.name}")

@@ -170,7 +170,7 @@ func (r *Cluster) checkSnapshots(ctx context.Context, s *storage.Client, c *v1.L
 	return nil
 }
 
-// checkVolumes sets the condition that reports persistent volumes which the controller does not know.
+// checkVolumes sets the conditions that report persistent volumes which the controller does not know, and the reverse.
 func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
 	// List the volumes before the definitions. A definition is created before its persistent volume, so in
 	// this order a new volume is never reported as unknown.
@@ -184,7 +184,25 @@ func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.Lin
 	}
 	setCondition(&c.Status.Conditions, c.Generation, "VolumesKnown", plan.CheckVolumesKnown(volumes.Items, definitions),
 		"")
+	setCondition(&c.Status.Conditions, c.Generation, "VolumesClaimed",
+		r.checkClaims(ctx, plan.UnfinishedVolumes(volumes.Items, definitions)), "")
 	return nil
+}
+
+// checkClaims returns an error that names the unfinished volumes whose claim is gone.
+func (r *Cluster) checkClaims(ctx context.Context, unfinished []api.ResourceDefinition) error {
+	var abandoned []string
+	for _, d := range unfinished {
+		claim := &corev1.PersistentVolumeClaim{}
+		key := client.ObjectKey{Namespace: d.Props[api.PropClaimNamespace], Name: d.Props[api.PropClaimName]}
+		if err := r.Get(ctx, key, claim); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("cannot get claim %s: %w", key, err)
+		}
+		if plan.IsAbandoned(d, string(claim.UID)) {
+			abandoned = append(abandoned, d.Name)
+		}
+	}
+	return plan.CheckVolumesClaimed(abandoned)
 }
 
 // ensurePassphrase sets the master passphrase if there is none yet. It enters the passphrase if the
