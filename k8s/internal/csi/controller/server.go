@@ -150,7 +150,7 @@ func firstErrorText(e *client.APIError) string {
 		}
 		text := []string{rc.Message}
 		if rc.Cause != "" {
-			text = append(text, "Cause: "+rc.Cause)
+			text = append(text, "Cause: "+strings.TrimSuffix(rc.Cause, ".")+".")
 		}
 		if rc.Correction != "" {
 			text = append(text, "Correction: "+rc.Correction)
