@@ -69,9 +69,15 @@ short_tests() {
 stage_race() { test_packages -vE "$server_packages|$browser_packages|$sim_packages"; }
 stage_servers() { test_packages -E "$server_packages"; }
 stage_browser() { test_packages -E "$browser_packages"; }
-stage_sim() { uncached "./$sim_packages/..."; }
 stage_docs() { uncached ./test/docs -run 'TestPages/(^README|^tutorials-)' -parallel 4 -args -bin "$PWD/bin"; }
 stage_torture() { uncached ./test/torture -run 'TestFilePools|TestIOStatistics' -args -duration=2m; }
+
+# In the background, the simulation can wait for a CPU for most of the run, so its limit is 25 minutes of CPU time
+# instead of elapsed time. It has its own clock and never sleeps, so a hang uses that up, and ends in "signal: killed".
+stage_sim() (
+	ulimit -t $((25 * 60))
+	uncached -timeout 0 "./$sim_packages/..."
+)
 
 # The other modules run without the race detector, which would compile their many dependencies again.
 stage_kubernetes() {
