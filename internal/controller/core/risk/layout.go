@@ -35,6 +35,8 @@ type Layout struct {
 	members []member
 	// running are the active replicas on online nodes. quorate are those that have quorum now, or need none.
 	running, quorate, inUse set
+	// unobserved are the active replicas whose DRBD goes on while their satellite does not report.
+	unobserved set
 	// disks are the diskful replicas. suspect are those that a scrub has not cleared of a suspicion.
 	disks, attached, upToDate, suspect set
 	// full are the disks whose pool has run out of space.
@@ -73,6 +75,7 @@ func Of(w *model.World, d *model.Definition) Layout {
 		l.disks.addIf(r.Diskless == model.Diskful && isActive, i)
 		l.addVote(i, r)
 		st, isLive := w.LiveStatus(d.Name, r.Node)
+		l.unobserved.addIf(isActive && !isLive && replica.RunsUnobserved(w, r), i)
 		if st == nil || !isActive || !w.Online(r.Node) {
 			continue
 		}
@@ -147,11 +150,11 @@ func (l Layout) Users() []string { return l.nodes(l.inUse) }
 func (l Layout) Incomplete() []string { return l.nodes(l.diskVotes &^ l.upToDate) }
 
 // IsAffectedBy reports whether a failure concerns the resource: it takes a disk, or else a replica of a resource that
-// works until then.
+// may work until then. With an unobserved replica, a resource may only seem to have stopped.
 func (l Layout) IsAffectedBy(fails func(node string) bool) bool {
 	failed := l.selectMembers(fails)
 	if failed&l.disks != 0 {
 		return true
 	}
-	return failed != 0 && l.disks != 0 && !l.without(0).Stops()
+	return failed != 0 && l.disks != 0 && (l.unobserved != 0 || !l.without(0).Stops())
 }

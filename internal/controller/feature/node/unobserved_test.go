@@ -1,11 +1,13 @@
 package node_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -83,50 +85,79 @@ func TestTiebreakerIsNeededWhileASatelliteIsOffline(t *testing.T) {
 			time.Sleep(time.Minute)
 			c.WriteData(disks[0], "still running")
 			c.ExpectRejected("POST", enter(nodes["tiebreaker"]), nil, "resource 'data' would")
+			report := cluster.Get[v1.FailureReport](c, "/v1/explain/failure?nodes="+nodes["tiebreaker"])
+			if len(report.Resources) != 1 || report.Resources[0].Outcome == v1.FailureSurvived {
+				t.Errorf("with a silent %s, the tiebreaker's failure is predicted as %+v", silent, report.Resources)
+			}
 		})
 	}
 }
 
-// A driver deletes the diskless replica of a failed node, so that the application can start elsewhere.
+func (c fixture) quorum() string {
+	d, _ := c.World().Definitions.Get("data")
+	return d.Props["DrbdOptions/Resource/quorum"]
+}
+
+// failOverFromDisklessUser acts like a driver, which deletes the diskless replica of a failed node so that the
+// application can start elsewhere. It returns that node.
+func (c fixture) failOverFromDisklessUser() string {
+	c.t.Helper()
+	user := c.tiebreaker()
+	path := "/v1/resource-definitions/data/resources/" + user
+	c.Must("POST", path+"/make-available", v1.ResourceMakeAvailable{})
+	c.HoldOpen(user)
+	time.Sleep(time.Minute)
+	c.PowerOff(user)
+	time.Sleep(time.Minute)
+	c.Must("DELETE", path+"?keep_tiebreaker=true", nil)
+	time.Sleep(time.Minute)
+	c.WriteData(clustertest.OtherNodes(user)[0], "after the failover")
+	if c.quorum() != "majority" {
+		c.t.Fatalf("after the failover, quorum is %q", c.quorum())
+	}
+	return user
+}
+
 func TestQuorumOutlastsAFailedDisklessUser(t *testing.T) {
-	for _, returns := range []bool{true, false} {
+	run(t, "two", func(c fixture) {
+		user := c.failOverFromDisklessUser()
+		c.PowerOn(user)
+		for range 1200 {
+			time.Sleep(50 * time.Millisecond)
+			if c.quorum() != "majority" {
+				t.Fatalf("while the node returns, quorum is %q", c.quorum())
+			}
+		}
+		if c.tiebreaker() != user {
+			t.Errorf("the tiebreaker is on %q, want %s", c.tiebreaker(), user)
+		}
+		c.ExpectReads("after the failover", user)
+	})
+}
+
+func TestQuorumEndsWhenTheFailedUserIsGivenUp(t *testing.T) {
+	for action, method := range map[string]string{"lost": "DELETE", "evict": "PUT"} {
 		run(t, "two", func(c fixture) {
-			user := c.tiebreaker()
-			quorum := func() string {
-				d, _ := c.World().Definitions.Get("data")
-				return d.Props["DrbdOptions/Resource/quorum"]
-			}
-			path := "/v1/resource-definitions/data/resources/" + user
-			c.Must("POST", path+"/make-available", v1.ResourceMakeAvailable{})
-			c.HoldOpen(user)
+			user := c.failOverFromDisklessUser()
+			c.Must(method, "/v1/nodes/"+user+"/"+action, nil)
 			time.Sleep(time.Minute)
-			c.PowerOff(user)
+			if c.quorum() != "off" {
+				t.Errorf("after 'node %s', quorum is %q", action, c.quorum())
+			}
+			disks := clustertest.OtherNodes(user)
+			c.PowerOff(disks[1])
 			time.Sleep(time.Minute)
-			c.Must("DELETE", path+"?keep_tiebreaker=true", nil)
-			time.Sleep(time.Minute)
-			c.WriteData(clustertest.OtherNodes(user)[0], "after the failover")
-			if quorum() != "majority" {
-				t.Fatalf("after the failover, quorum is %q", quorum())
-			}
-			if !returns {
-				c.Must("DELETE", "/v1/nodes/"+user+"/lost", nil)
-				time.Sleep(time.Minute)
-				if quorum() != "off" {
-					t.Errorf("with two nodes left, quorum is %q", quorum())
-				}
-				return
-			}
-			c.PowerOn(user)
-			for range 1200 {
-				time.Sleep(50 * time.Millisecond)
-				if quorum() != "majority" {
-					t.Fatalf("while the node returns, quorum is %q", quorum())
-				}
-			}
-			if c.tiebreaker() != user {
-				t.Errorf("the tiebreaker is on %q, want %s", c.tiebreaker(), user)
-			}
-			c.ExpectReads("after the failover", user)
+			c.WriteData(disks[0], "alone")
 		})
 	}
+}
+
+func TestExplainNamesTheFailedUserAsTheNextTiebreaker(t *testing.T) {
+	run(t, "two", func(c fixture) {
+		want := "Start node '" + c.failOverFromDisklessUser() + "'"
+		d, _ := c.World().Definitions.Get("data")
+		if got := replica.TiebreakerAdvice(c.World(), d); !strings.HasPrefix(got, want) {
+			t.Errorf("the advice is %q, want %q", got, want)
+		}
+	})
 }

@@ -68,7 +68,7 @@ func survivorsOf(w *model.World, r *model.Resource) []*model.Resource {
 func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 	l := risk.Of(w, d)
 	leaves := func(node string) bool { return node == r.Node || w.InMaintenance(node) }
-	if !l.IsAffectedBy(func(node string) bool { return node == r.Node }) && !mayRunUnobserved(w, d) {
+	if !l.IsAffectedBy(func(node string) bool { return node == r.Node }) {
 		return ""
 	}
 	st, _ := w.ResourceStatus.Get(d.Name, r.Node)
@@ -92,12 +92,4 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 		return "would have no up-to-date replica"
 	}
 	return "would lose quorum: " + impact.Cause
-}
-
-// mayRunUnobserved reports whether a resource may only seem to have stopped, because a satellite is not reporting
-// while its DRBD goes on. It may then depend on the vote of a diskless node.
-func mayRunUnobserved(w *model.World, d *model.Definition) bool {
-	return slices.ContainsFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool {
-		return isActive(r) && replica.RunsUnobserved(w, r)
-	})
 }
