@@ -45,7 +45,7 @@ func TestOnlyADisklessPrimaryAndItsDisksWaitLonger(t *testing.T) {
 				t.Fatalf("%s does not have %q %d times:\n%s", node, option, want, text)
 			}
 		}
-		const replicas, longer = "/v1/resource-definitions/data/resources/", "ping-timeout 65;"
+		const replicas, longer = "/v1/resource-definitions/data/resources/", "ping-timeout 45;"
 		c.Must("PUT", replicas+"n1/toggle-disk/diskless", nil)
 		c.HoldOpen("n1")
 		expect("n1", longer, 0) // with one of two disks, it is the majority
@@ -53,14 +53,27 @@ func TestOnlyADisklessPrimaryAndItsDisksWaitLonger(t *testing.T) {
 		expect("n1", longer, 2)
 		expect("n2", longer, 1)
 		expect("n4", longer, 0)
-		c.Must("PUT", "/v1/resource-definitions/data",
-			v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Net/ping-int": "60"}})
+		set := func(path, option, value string) {
+			c.Must("PUT", path, v1.VolumeModify{OverrideProps: map[string]string{"DrbdOptions/Net/" + option: value}})
+		}
+		// With DRBD's own options, the disks ping often instead of the Primary waiting beyond its send timeout.
+		set("/v1/resource-definitions/data", "ping-int", "10")
+		set("/v1/resource-definitions/data", "ping-timeout", "5")
+		expect("n1", longer, 2)
+		expect("n2", "ping-int 1;", 3)
+		expect("n2", "ping-timeout 15;", 2)
+		// The Primary outlasts a slow connection between two other nodes, even one with DRBD's highest timeout.
+		set("/v1/node-connections/n2/n3", "ping-timeout", "50")
+		expect("n1", "ping-timeout 80;", 2)
+		set("/v1/resource-definitions/data/resource-connections/n2/n3", "ping-timeout", "300")
+		expect("n3", "ping-timeout 270;", 1)
 		expect("n1", "ping-timeout 300;", 2)
 		if err := c.Node("n1").Machine.Release(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		expect("n1", "ping-timeout 300;", 0)
 		expect("n2", "ping-timeout 300;", 0)
+		expect("n2", "ping-int 1;", 3) // its satellite may be down at the next promotion
 	})
 }
 
@@ -71,7 +84,7 @@ func TestKOCountSuitsThePingTimeoutOfADisklessPrimary(t *testing.T) {
 		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
 		c.HoldOpen("n4")
 		for _, step := range []struct{ timeout, koCount, want string }{
-			{"60", "0", "7"}, {"90", "0", "7"}, {"20", "1", "4"}, {"20", "9", "9"}, {"1", "0", "65"},
+			{"60", "0", "7"}, {"90", "0", "7"}, {"20", "1", "3"}, {"20", "9", "9"}, {"1", "0", "45"},
 		} {
 			c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
 				"DrbdOptions/Net/timeout": step.timeout, "DrbdOptions/Net/ko-count": step.koCount}})
@@ -100,7 +113,7 @@ func TestRoleOfADisklessNodeDoesNotEndADisconnection(t *testing.T) {
 			}
 			return string(out.Stdout)
 		}
-		if shown := drbdsetup("show", "data", "--json"); !strings.Contains(shown, "65") {
+		if shown := drbdsetup("show", "data", "--json"); !strings.Contains(shown, "45") {
 			t.Fatalf("the kernel does not have the longer timeout:\n%s", shown)
 		}
 		client, _ := c.World().Resources.Get("data", "n4")

@@ -3,6 +3,8 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
@@ -15,27 +17,46 @@ write() { while [ -e /run/busy ]; do dd if=/run/model bs=16M oflag=direct of=%s 
 (write & write && wait $! && touch /run/done) &>/run/busy.log &`
 
 // busyClient powers off a disk while a diskless Primary has more writes in flight than its sockets hold. Each send that
-// times out restarts DRBD's ping timeout, which must not block the writes forever if ko-count is 0. The ping options
-// are DRBD's defaults, as in an adopted cluster. With Holdfast's, a ping usually fails before the first send does.
+// times out restarts DRBD's ping timeout. With DRBD's own ping options, as in an adopted cluster, a ping must fail first.
 func busyClient(ctx context.Context, t *testing.T, l *vm.Lab) {
+	log := powerOffUnderBusyClient(ctx, t, l, 5, 45)
+	if !strings.Contains(log, "PingAck did not arrive") || strings.Count(log, "sending time expired") > 1 {
+		t.Errorf("the connection has outlived its ping timeout:\n%s", log)
+	}
+}
+
+// patientClient is busyClient with a ping timeout above the send timeout, which must not block the writes forever.
+func patientClient(ctx context.Context, t *testing.T, l *vm.Lab) {
+	if log := powerOffUnderBusyClient(ctx, t, l, 185, 215); !strings.Contains(log, "sending time expired") {
+		t.Errorf("no send has timed out:\n%s", log)
+	}
+}
+
+// powerOffUnderBusyClient sets ko-count 0 and a ping timeout, from which that of the client must follow. It returns what
+// the client's kernel has logged about the lost disk.
+func powerOffUnderBusyClient(ctx context.Context, t *testing.T, l *vm.Lab, timeoutTenths, clientTenths int) string {
+	t.Helper()
 	c, client := bringUpReplicated(ctx, t, l), l.Node(4)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "16M", "--definition-only")
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--ko-count", "0", "--ping-int", "10",
-		"--ping-timeout", "5")
+		"--ping-timeout", strconv.Itoa(timeoutTenths))
 	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "n3", "vol", "--storage-pool", pool)
 	c.runCLI(ctx, t, "resource", "make-available", "n4", "vol")
 	c.writeAndHold(ctx, t, client, "vol")
 	c.awaitScript(ctx, t, client, "the longer ping timeout",
-		"[ $(drbdsetup show vol | grep -c 'ping-timeout[[:space:]]*215;') = 3 ]")
+		fmt.Sprintf("[ $(drbdsetup show vol | grep -c 'ping-timeout[[:space:]]*%d;') = 3 ]", clientTenths))
 	sum := mustShell(ctx, t, client, "head -c 16M /dev/urandom >/run/model; sha256sum </run/model")
 	mustShell(ctx, t, client, fmt.Sprintf(busyWriter, c.device(ctx, t, client, "vol")))
 	c.awaitScript(ctx, t, client, "the first writes", "grep -q copied /run/busy.log")
 
+	const log = "dmesg | sed -n '/power off/,$p' | grep n3"
+	mustShell(ctx, t, client, "echo power off >/dev/kmsg")
 	l.Node(3).PowerOff()
-	c.awaitScript(ctx, t, client, "a send to time out", "dmesg | grep 'n3.*sending time expired'")
+	c.awaitScript(ctx, t, client, "the loss of the disk", log+" | grep 'conn( Connected -> '")
 	mustShell(ctx, t, client, "rm /run/busy")
 	c.awaitScript(ctx, t, client, "the end of the writes", "ls /run/done")
-	t.Log(mustShell(ctx, t, client, "grep copied /run/busy.log | tail -n 2"))
+	t.Log(mustShell(ctx, t, client, "grep copied /run/busy.log | sort -t, -k3 -n | tail -n 2"))
 	mustShell(ctx, t, client, "drbdsetup secondary vol")
 	c.takeOver(ctx, t, l.Node(2), "vol", sum)
+	return mustShell(ctx, t, client, log)
 }

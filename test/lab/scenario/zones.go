@@ -99,9 +99,12 @@ func zonePartition(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpZones(ctx, t, l)
 	c.createZonal(ctx, t, "vol", "n2", "n3")
 	c.runCLI(ctx, t, "resource", "make-available", "n4", "vol")
-	c.runCLI(ctx, t, "resource-connection", "drbd-peer-options", "n2", "n3", "vol", "--ping-timeout", "200")
 	sum := c.writeAndHold(ctx, t, l.Node(4), "vol")
 	c.awaitOutput(ctx, t, "any one zone (1 resource)", "status")
+	// Holdfast would make the client outlast a timeout that it knows of.
+	c.awaitScript(ctx, t, l.Node(3), "the longer ping timeout", "drbdsetup show vol | grep 'ping-timeout.*45;'")
+	mustShell(ctx, t, l.Node(3), `drbdsetup events2 --now vol | sed -n 's/^exists connection.*peer-node-id:\([0-9]*\).*/\1/p' |
+		xargs -I ID drbdsetup net-options vol ID --ping-timeout=200`)
 	setPartition(ctx, t, l, "add")
 	c.awaitQuorumLoss(ctx, t, l.Node(4))
 	l.Node(3).PowerOff()
@@ -112,6 +115,7 @@ func zonePartition(ctx context.Context, t *testing.T, l *vm.Lab) {
 // writeInCutOffZone writes on a client just after its zone was cut off. The majority will go on without these writes,
 // so none may be acknowledged. Whether the client or its disk notices first is a matter of chance for each resource.
 // The zone still receives packets, which is the harder case: it also sees the majority close the connections.
+// Some resources have DRBD's own ping options, or a slow connection between their disks.
 func writeInCutOffZone(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, client := bringUpZones(ctx, t, l), l.Node(4)
 	sums := map[string]string{}
@@ -119,6 +123,13 @@ func writeInCutOffZone(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for i := range 8 {
 		name := fmt.Sprint("vol", i)
 		c.createZonal(ctx, t, name, "n2", "n3")
+		switch i % 4 {
+		case 1:
+			c.runCLI(ctx, t, "resource-definition", "drbd-options", name, "--ping-int", "10", "--ping-timeout", "5")
+		case 2:
+			c.runCLI(ctx, t, "resource-connection", "drbd-peer-options", "n2", "n3", name, "--ping-timeout", "150")
+			c.runCLI(ctx, t, "resource-connection", "drbd-peer-options", "n1", "n3", name, "--ping-timeout", "150")
+		}
 		c.runCLI(ctx, t, "resource", "make-available", "n4", name)
 		sums[name] = c.writeAndHold(ctx, t, client, name)
 		fmt.Fprintf(&writes, "(dd if=/dev/zero of=%s bs=4k count=1 oflag=direct && echo %s >>/run/acknowledged) "+
@@ -279,6 +290,7 @@ func zoneScenarios(drbd []string) []Scenario {
 		{Name: "failures/write-in-cut-off-zone", Nodes: 4, Modules: drbd, Binaries: true, Run: writeInCutOffZone},
 		{Name: "failures/stale-client", Modules: drbd, Binaries: true, Run: staleClient},
 		{Name: "failures/busy-client", Nodes: 4, Modules: drbd, Binaries: true, Run: busyClient},
+		{Name: "failures/patient-client", Nodes: 4, Modules: drbd, Binaries: true, Run: patientClient},
 		{Name: "failures/zone-returns", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneReturns},
 		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
 		{Name: "failures/resync-under-client", Modules: drbd, Binaries: true, Run: resyncUnderClient},

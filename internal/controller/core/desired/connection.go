@@ -3,9 +3,11 @@ package desired
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -97,6 +99,38 @@ func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 	}
 	hasOptions := out.Net != nil || out.PeerDevice != nil || out.Volumes != nil
 	return out, hasOptions || out.Paths != nil || out.Proxy
+}
+
+// maxConnectionPingTimeout returns link.DRBD.MaxConnectionPingTimeoutTenths.
+func (s *scope) maxConnectionPingTimeout() (tenths int) {
+	if s.w.ResourceConns.Len() == 0 && s.w.NodeConns.Len() == 0 {
+		return 0
+	}
+	for a := range s.w.Resources.Under(s.d.Name) {
+		for b := range s.w.Resources.Under(s.d.Name) {
+			isOfDisk := a != b && !membership.IsFullyDiskless(a)
+			if isOfDisk && membership.IsInPeerConfig(a) && membership.IsInPeerConfig(b) {
+				tenths = max(tenths, s.ownPingTimeout(a, b))
+			}
+		}
+	}
+	return tenths
+}
+
+// ownPingTimeout returns the ping-timeout of a connection in tenths of a second, or 0 if it is that of the resource.
+func (s *scope) ownPingTimeout(a, b *model.Resource) int {
+	_, hasResourceConn := s.w.ResourceConns.Get(s.d.Name, a.Node, b.Node)
+	_, hasNodeConn := s.w.NodeConns.Get(a.Node, b.Node)
+	if !hasResourceConn && !hasNodeConn {
+		return 0
+	}
+	c, _ := s.connection(s.replica(a), s.replica(b))
+	for _, o := range c.Net {
+		if tenths, err := strconv.Atoi(o.Value); o.Name == "ping-timeout" && err == nil {
+			return tenths
+		}
+	}
+	return 0
 }
 
 func (m *replica) name() string {

@@ -75,6 +75,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 			proxied = proxied || c.Proxy
 		}
 	}
+	out.MaxConnectionPingTimeoutTenths = s.maxConnectionPingTimeout()
 	addRepairRequests(w, r, out)
 	out.SwitchTLS = tlsSwitch(w, d, r)
 	out.Scrub, out.MarksDiffer = scrubTask(w, d.RunningScrub(), r.Node), w.ReplicasMayDiffer(d)

@@ -111,6 +111,8 @@ func convertSettings(name string, d *link.DRBD) Resource {
 		Disk:        convertOptions(d.Disk),
 		Connections: convertConnections(d.Connections),
 		Proxy:       convertProxy(d.Proxy),
+
+		MaxConnectionPingTimeoutTenths: d.MaxConnectionPingTimeoutTenths,
 	}
 }
 

@@ -17,8 +17,13 @@ const (
 	maxPingTimeout = 30 * time.Second
 	// quorumNoticeMargin is the time that a disk gets to tell a diskless Primary that it has lost quorum.
 	quorumNoticeMargin = time.Second
-	// disklessPingInterval adds as little as possible to the pause that the longer timeout causes.
-	disklessPingInterval = time.Second
+	// shortestPingIntervalSeconds is the lowest value that DRBD accepts.
+	shortestPingIntervalSeconds = 1
+	// Frequent pings need a timeout that outlasts the retransmissions of a lost packet.
+	minFrequentTimeoutTenths = 15
+	// maxDiskTimeoutTenths leaves room for the longer timeout of a diskless Primary.
+	maxDiskTimeoutTenths = int((maxPingTimeout - quorumNoticeMargin - 2*shortestPingIntervalSeconds*time.Second) /
+		pingTimeoutUnit)
 	// defaultKOCount and maxKOCount are those of DRBD.
 	defaultKOCount, maxKOCount = 7, 200
 )
@@ -58,33 +63,56 @@ func (o pingOptions) detectionTime() time.Duration {
 	return 2*time.Duration(o.intervalSeconds)*time.Second + time.Duration(o.timeoutTenths)*pingTimeoutUnit
 }
 
+// forDisk returns the options with which a disk notices a partition soon. The timeout of a diskless Primary follows
+// from that, and should stay below the send timeout; see koCountFor.
+func (o pingOptions) forDisk() pingOptions {
+	if o.intervalSeconds > shortestPingIntervalSeconds {
+		o.intervalSeconds, o.timeoutTenths = shortestPingIntervalSeconds, max(o.timeoutTenths, minFrequentTimeoutTenths)
+	}
+	o.timeoutTenths = min(o.timeoutTenths, maxDiskTimeoutTenths)
+	return o
+}
+
 // outlastDisks makes the connections between a diskless Primary and its disks the last to fail in a partition.
 //
 // A diskless node has quorum while one of its disks has. If both are cut off together, and the Primary noticed it
 // first, it would acknowledge writes that only this disk has, and the majority would go on without them. A write waits
 // for every connected disk, so a longer ping timeout keeps it pending until the disk has reported the loss of quorum.
 // Both ends need it: if packets still pass in one direction, the Primary sees a disk close the connection.
-// Other roles keep the short timeout, because it delays every failover.
+// Other roles keep the short timeout, because it delays every failover. The options of the disks do not follow the
+// roles, because the Primary relies on them even while their satellites are down.
 func (p *planner) outlastDisks(r *Resource) {
-	s, me := p.o.State, p.localNode()
-	if s == nil || !r.canStrandDisklessPrimary() {
+	if !r.canStrandDisklessPrimary() {
 		return
 	}
 	longer := r.disklessPingOptions()
 	for _, n := range r.peers() {
-		isToDisk := me.Diskless && s.Role == drbd.RolePrimary && !n.Diskless
-		isFromDisk := n.Diskless && s.Connections[n.NodeID].PeerRole == drbd.RolePrimary && !me.Diskless
-		if !isToDisk && !isFromDisk {
-			continue
+		usual := r.pingOptionsTo(n)
+		usual.socketCheckTenths = cmp.Or(usual.socketCheckTenths, usual.timeoutTenths)
+		switch {
+		case p.joinsDisklessPrimaryAndDisk(n):
+			longer.socketCheckTenths = usual.socketCheckTenths
+			longer.koCount = koCountFor(longer.timeoutTenths, r.sendTimeoutTenthsTo(n), usual.koCount)
+			r.setPingOptionsTo(n, longer)
+		case !p.localNode().Diskless:
+			r.setPingOptionsTo(n, usual.forDisk())
 		}
-		usual, c := r.pingOptionsTo(n), r.connection(r.Local, n.Name)
-		longer.socketCheckTenths = cmp.Or(usual.socketCheckTenths, usual.timeoutTenths)
-		longer.koCount = koCountFor(longer.timeoutTenths, r.sendTimeoutTenthsTo(n), usual.koCount)
-		for _, o := range longer.list() {
-			c.Net = withOption(c.Net, o)
-		}
-		r.Connections = withConnection(r.Connections, c)
 	}
+}
+
+func (p *planner) joinsDisklessPrimaryAndDisk(peer Node) bool {
+	if p.localNode().Diskless {
+		return !peer.Diskless && p.o.State != nil && p.o.State.Role == drbd.RolePrimary
+	}
+	return peer.Diskless && p.linkTo(peer).PeerRole == drbd.RolePrimary
+}
+
+func (r *Resource) setPingOptionsTo(peer Node, options pingOptions) {
+	c := r.connection(r.Local, peer.Name)
+	for _, o := range options.list() {
+		c.Net = withOption(c.Net, o)
+	}
+	r.Connections = withConnection(r.Connections, c)
 }
 
 // koCountFor adapts the configured ko-count to a longer ping timeout. It must not end a connection before that timeout.
@@ -102,15 +130,15 @@ func (r *Resource) canStrandDisklessPrimary() bool {
 	return r.hasExclusiveQuorum() && disks >= 2 && len(r.Nodes) > max(disks, 3)
 }
 
-// disklessPingOptions returns a timeout within which a disk notices a partition and reports it. A satellite does not
-// know the options of connections between other nodes, so it assumes that they are no slower than its own.
+// disklessPingOptions returns a timeout within which any disk notices a partition and reports it. The interval adds as
+// little as possible to the pause that this timeout causes.
 func (r *Resource) disklessPingOptions() pingOptions {
-	var timeout time.Duration
-	for _, n := range r.Nodes { // the local node stands for the options of the resource
-		timeout = max(timeout, r.pingOptionsTo(n).detectionTime()+quorumNoticeMargin)
-	}
-	return pingOptions{intervalSeconds: int(disklessPingInterval / time.Second),
-		timeoutTenths: int(min(timeout, maxPingTimeout) / pingTimeoutUnit)}
+	me, _ := r.localNode()
+	slowest := r.pingOptionsTo(me) // the options of the resource
+	// A connection may have a longer interval of its own, which forDisk would turn into a longer timeout.
+	slowest.timeoutTenths = max(slowest.timeoutTenths, r.MaxConnectionPingTimeoutTenths, minFrequentTimeoutTenths)
+	timeout := slowest.forDisk().detectionTime() + quorumNoticeMargin
+	return pingOptions{intervalSeconds: shortestPingIntervalSeconds, timeoutTenths: int(timeout / pingTimeoutUnit)}
 }
 
 var (

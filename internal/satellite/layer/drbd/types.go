@@ -27,6 +27,8 @@ type Resource struct {
 	Volumes []Volume
 	// Connections holds the settings of node pairs that differ from the default connection.
 	Connections []Connection
+	// MaxConnectionPingTimeoutTenths also covers the connections between other nodes; see link.DRBD.
+	MaxConnectionPingTimeoutTenths int
 	// Proxy holds the DRBD Proxy settings, or nil if there are none.
 	Proxy *Proxy
 }
