@@ -24,6 +24,7 @@ func TestListQueries(t *testing.T) {
 		{"/v1/nodes/", 3},
 		{"/v1/nodes?offset=0&limit=0", 3},
 		{"/v1/nodes?offset=2", 3},
+		{"/v1/nodes?limit=-1", 3},
 		{"/v1/nodes?offset=1&limit=1", 1},
 		{"/v1/nodes?offset=9&limit=1", 0},
 		{"/v1/nodes?nodes=n1&nodes=n3", 2},
@@ -68,6 +69,19 @@ func TestListQueries(t *testing.T) {
 			}
 			if test.want == 0 && strings.TrimSpace(string(r.body)) != "[]" {
 				t.Errorf("%s: an empty list must be [], not %s", r.request, r.body)
+			}
+		}
+	})
+}
+
+func TestInvalidPageIsRefused(t *testing.T) {
+	run(t, 1, func(e *env) {
+		for path, field := range map[string]string{
+			"/v1/journal?limit=abc": "'limit'", "/v1/nodes?limit=1&offset=-1": "'offset'",
+			"/v1/view/resources?limit=2147483648": "'limit'",
+		} {
+			if r := e.send("GET", path, ""); r.status != 400 || !strings.Contains(string(r.body), field) {
+				t.Errorf("%s: status %d, %s", path, r.status, r.body)
 			}
 		}
 	})

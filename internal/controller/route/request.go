@@ -1,8 +1,10 @@
 package route
 
 import (
+	"cmp"
 	"iter"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -100,11 +103,28 @@ func (r *Request) Bool(name string, fallback bool) bool {
 // List returns all values of a query parameter.
 func (r *Request) List(name string) []string { return r.Query[name] }
 
-// PageOf returns the requested offset and limit. A limit of 0 means no limit, in which case the offset is
-// ignored.
+// CheckPage returns an error if the query parameter limit or offset is given, and is not a count.
+func CheckPage(r *Request) error {
+	for _, name := range []string{"limit", "offset"} {
+		if _, isValid := r.count(name); !isValid {
+			return apierror.New(v1.FailInvalidRequest, "The value of '%s' is not valid.", name).
+				Because("it is not a number from 0 to 2147483647").Fix("Use a value such as 10.").WithStatus(400)
+		}
+	}
+	return nil
+}
+
+// count returns 0 for a missing or empty parameter. As in LINSTOR, a negative limit is another way to ask for none.
+func (r *Request) count(name string) (n int, isValid bool) {
+	parsed, err := strconv.ParseInt(cmp.Or(r.Query.Get(name), "0"), 10, 32)
+	return int(max(parsed, 0)), err == nil && (parsed >= 0 || name == "limit")
+}
+
+// PageOf returns the offset and limit of a request that has passed CheckPage. A limit of 0 means no limit, in which
+// case the offset is ignored.
 func PageOf(r *Request) (offset, limit int) {
-	if limit = atoi(r.Query.Get("limit")); limit > 0 {
-		offset = atoi(r.Query.Get("offset"))
+	if limit, _ = r.count("limit"); limit > 0 {
+		offset, _ = r.count("offset")
 	}
 	return offset, limit
 }
@@ -132,18 +152,6 @@ func Page[T any](r *Request, all []T) []T {
 	}
 	offset = min(offset, len(all))
 	return all[offset:min(len(all), offset+limit)]
-}
-
-// atoi parses a non-negative decimal number. It returns 0 if s is invalid or very large.
-func atoi(s string) int {
-	n := 0
-	for _, c := range s {
-		if c < '0' || c > '9' || n > 1<<40 {
-			return 0
-		}
-		n = n*10 + int(c-'0')
-	}
-	return n
 }
 
 // Filter is a set of names to which a list is restricted. An empty filter matches all names.

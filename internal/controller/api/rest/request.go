@@ -23,6 +23,9 @@ func (s *Server) newRequest(r *http.Request, rt *route.Route) (req *route.Reques
 	for _, m := range wildcardPattern.FindAllStringSubmatch(rt.Pattern, -1) {
 		req.Path[m[1]] = r.PathValue(m[1])
 	}
+	if err := route.CheckPage(req); err != nil {
+		return nil, err
+	}
 	if rt.In != nil {
 		req.Body = reflect.New(rt.In).Interface()
 		if err := req.Decode(req.Body); err != nil {

@@ -42,10 +42,6 @@ func checkQuery(r *route.Request, known ...string) error {
 		if len(r.Query[name]) > 1 && !isList {
 			return invalid(name, "it is repeated", "Specify it once.")
 		}
-		isCount := name == "limit" || name == "offset"
-		if _, err := strconv.ParseUint(r.Query.Get(name), 10, 31); isCount && err != nil {
-			return invalid(name, "it is not a number from 0 to 2147483647", "Use a value such as 10.")
-		}
 	}
 	return nil
 }
