@@ -11,12 +11,15 @@ import (
 // passphraseCredential is the systemd credential from which LINSTOR 1.33 and newer read the master passphrase.
 const passphraseCredential = "linstor-masterpassphrase"
 
+// credentialsVariable is set by systemd if the unit has any credentials.
+const credentialsVariable = "CREDENTIALS_DIRECTORY"
+
 // TrimPassphrase removes the line ending that editors and programs append to a passphrase.
 func TrimPassphrase(text []byte) string { return strings.TrimRight(string(text), "\r\n") }
 
 // readPassphraseCredential takes the master passphrase from systemd, unless another source has set it.
 func (c *Controller) readPassphraseCredential() error {
-	dir := c.in.Getenv("CREDENTIALS_DIRECTORY")
+	dir := c.in.Getenv(credentialsVariable)
 	if dir == "" || c.MasterPassphrase != "" {
 		return nil
 	}
@@ -45,8 +48,13 @@ func checkCommand(argv *[]string) func() (string, string) {
 }
 
 // passphraseWarnings reports a command that is overridden. That is no error, because a restore may need a former
-// passphrase from the environment.
+// passphrase from the environment. It also reports credentials among which the passphrase may have a wrong name.
 func (c *Controller) passphraseWarnings() []Warning {
+	hasSource := len(c.PassphraseCommand) > 0 || c.MasterPassphrase != ""
+	if !hasSource && c.in.Getenv(credentialsVariable) != "" {
+		return []Warning{{Source: "systemd credentials", Key: "encrypt.passphrase",
+			Reason: "is not set, because no credential is named " + passphraseCredential}}
+	}
 	if len(c.PassphraseCommand) == 0 || c.MasterPassphrase == "" {
 		return nil
 	}

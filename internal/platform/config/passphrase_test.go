@@ -35,6 +35,9 @@ func TestPassphraseCredential(t *testing.T) {
 		if err != nil || c.MasterPassphrase != want {
 			t.Errorf("got %q, %v; want %q", c.MasterPassphrase, err, want)
 		}
+		if isWarned := strings.Contains(fmt.Sprint(c.Warnings()), "no credential is named"); isWarned != (want == "") {
+			t.Errorf("with the passphrase %q, the warnings are %v", want, c.Warnings())
+		}
 		var shown bytes.Buffer
 		if err := c.Show(&shown, false); err != nil || strings.Contains(shown.String(), "hush") {
 			t.Errorf("the settings are shown as %s, %v", &shown, err)
