@@ -68,8 +68,13 @@ func DRBDOptions(name, alias string, object []Positional, sections []Section,
 					o.declare(s)
 				}
 			}
+			s.Opt("--timeout", "refused, because it could be taken for DRBD's option").Hide()
 		},
 		Run: func(ctx context.Context, c *Call) error {
+			if c.Args.Given("timeout") {
+				return Usagef("Error: --timeout is ambiguous here. Use --drbd-timeout for DRBD's option, " +
+					"or put --timeout before the command to limit the wait for a response.")
+			}
 			patch, err := drbdPatch(c, sections)
 			if err != nil {
 				return err

@@ -6,6 +6,7 @@ package advise
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -61,6 +62,13 @@ func run(ctx context.Context, c *cli.Call, node string, find func(prog string, s
 	s, err := readState(ctx, c, node)
 	if err != nil {
 		return err
+	}
+	for _, name := range c.Args.List("resources") {
+		isNamed := func(d v1.ResourceDefinition) bool { return cli.SameName(d.Name, name) }
+		if !slices.ContainsFunc(s.definitions, isNamed) { // no error, for the same reason as an unknown node
+			fmt.Fprintf(c.Env.Err, "Warning: there is no resource '%s'; see '%s resource-definition list'.\n",
+				name, c.Prog())
+		}
 	}
 	wanted := c.Args.List("filter")
 	list := []issue{}
