@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -282,6 +283,16 @@ func TestSecondSiteReportsThatItDependsOnOneNode(t *testing.T) {
 		}
 		if got := risk.SoleSnapshots(dst.World())[s.Nodes[0].Node]; len(got) != 1 {
 			t.Errorf("the web UI would list %v", got)
+		}
+		isAlerted := func() bool {
+			return slices.ContainsFunc(cluster.Get[v1.ClusterStatus](dst, "/v1/status").Alerts,
+				func(a v1.Alert) bool { return strings.Contains(a.Message, "newest snapshot cannot be restored") })
+		}
+		wasAlerted := isAlerted()
+		dst.Node(s.Nodes[0].Node).Disconnect()
+		time.Sleep(time.Minute) // simulated time
+		if wasAlerted || !isAlerted() {
+			t.Errorf("alert while the node is online: %t; while it is offline: %t", wasAlerted, isAlerted())
 		}
 	})
 }

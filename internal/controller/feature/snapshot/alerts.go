@@ -1,12 +1,14 @@
 package snapshot
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/rollback"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -25,6 +27,7 @@ func alerts() health.Checks {
 			}
 			checkFailedSnapshots(f)
 			checkLostSnapshots(f)
+			checkSoleSnapshots(f)
 			checkFailedRollbacks(f)
 		},
 	}
@@ -68,6 +71,30 @@ func checkLostSnapshots(f *health.Collector) {
 					Cause:      "something other than Holdfast removed it, or its storage was replaced",
 					Correction: "Restore the storage, or delete the snapshot on that node.",
 					Command:    "holdfast snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node,
+				}
+			})
+		}
+	}
+}
+
+// checkSoleSnapshots reports resources that consist of a snapshot on an offline node, as at a second site.
+func checkSoleSnapshots(f *health.Collector) {
+	sole := risk.SoleSnapshots(f.World)
+	for _, node := range slices.Sorted(maps.Keys(sole)) {
+		if f.World.Online(node) || health.IsNodePending(f.World, node) {
+			continue
+		}
+		for _, name := range sole[node] {
+			f.Add("sole snapshot "+model.Key(node), name, func() v1.Alert {
+				return v1.Alert{
+					Kind:       v1.AlertBackup,
+					Severity:   v1.AlertWarning,
+					Node:       node,
+					Message:    "The newest snapshot cannot be restored, and there are no replicas.",
+					Cause:      "the snapshot is only on node " + node + ", which is offline",
+					Correction: "Bring " + node + " back online. At a second site, the next shipment also ends this.",
+					Command:    "holdfast snapshot list -n " + node,
+					Since:      f.OfflineSince([]string{node}),
 				}
 			})
 		}
