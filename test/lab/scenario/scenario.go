@@ -174,6 +174,8 @@ func snapshotScenarios(drbd []string) []Scenario {
 		{Name: "snapshots/rollback-after-growth", Modules: drbd, Binaries: true, Run: rollbackAfterGrowth},
 		{Name: "snapshots/second-sync-source", Nodes: 4, Modules: drbd, Binaries: true, Run: secondSyncSource},
 		{Name: "snapshots/changed-sync-source", Nodes: 4, Modules: drbd, Binaries: true, Run: changedSyncSource},
+		{Name: "snapshots/rebooted-sync-target", Nodes: 4, Modules: drbd, Binaries: true, Run: rebootedSyncTarget},
+		{Name: "snapshots/shortened-first-sync", Nodes: 4, Modules: drbd, Binaries: true, Run: shortenedFirstSync},
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
 		{Name: "snapshots/internal-metadata", Nodes: 1, Modules: drbd, Binaries: true,
 			Run: restoreWithInternalMetadata},

@@ -2,21 +2,20 @@ package drbd
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// When the full sync of a new disk begins, the disk takes an old UUID from its source. If it later reconnects, a second
-// source can find that UUID in another bitmap and send only the blocks written since (drbd_receiver.c,
-// SYNC_TARGET_CLEAR_BITMAP). Data from a snapshot or a backup is older. Only the kernel log shows such a handshake.
+// When the full sync of a new disk begins, the disk takes an old UUID from its source, so that it can continue later.
+// A second source that connects during the sync forgets that UUID (drbd_main.c, drbd_resolved_uuid). If the disk then
+// loses both, that source can find the UUID in another bitmap and send only the blocks written since (drbd_receiver.c,
+// SYNC_TARGET_CLEAR_BITMAP). Data from a snapshot or a backup is older. The satellite therefore takes the UUID away
+// before the disk reconnects, and repeats the sync if it was too late. Only the kernel log shows these handshakes.
 
 var (
 	volumeLogLine = regexp.MustCompile(`drbd ([^ /]+)/(\d+) drbd\d+(?: [^ ]+)?: (.*)`)
@@ -27,9 +26,24 @@ var (
 // uuidFlagInconsistent is UUID_FLAG_INCONSISTENT in the flags of a handshake.
 const uuidFlagInconsistent = 4
 
-// shortenedFirstSyncs returns the disks that have taken another bitmap for their first sync since they were attached.
-func shortenedFirstSyncs(log string) map[diskID]bool {
-	out, isNew := map[diskID]bool{}, map[diskID]bool{}
+// firstSync is what the kernel log says about the full sync of a new disk, since that disk was attached.
+type firstSync int
+
+const (
+	noFirstSync firstSync = iota
+	// firstSyncRunning can safely continue after a lost connection.
+	firstSyncRunning
+	// firstSyncExposed has had a source that connected late, and must not continue after it has lost all sources.
+	firstSyncExposed
+	// firstSyncShortened has used another bitmap, so that the disk lacks data whatever its state is.
+	firstSyncShortened
+)
+
+// readFirstSyncs returns the first syncs that are running or were shortened. It builds on an earlier result, because a
+// sync can outlast its lines in the log.
+func readFirstSyncs(log string, earlier map[diskID]firstSync) map[diskID]firstSync {
+	out, ownUUIDs := map[diskID]firstSync{}, map[diskID]string{}
+	maps.Copy(out, earlier)
 	for line := range strings.Lines(log) {
 		m := volumeLogLine.FindStringSubmatch(line)
 		if m == nil {
@@ -40,12 +54,38 @@ func shortenedFirstSyncs(log string) map[diskID]bool {
 		case strings.HasPrefix(text, "attached to current UUID"):
 			delete(out, id)
 		case strings.HasPrefix(text, "self "):
-			isNew[id] = awaitsFullSync(text)
-		case strings.HasPrefix(text, "Resync source provides bitmap") && isNew[id]:
-			out[id] = true
+			ownUUIDs[id] = text
+		case strings.HasPrefix(text, "peer ") && ownUUIDs[id] != "":
+			out[id] = out[id].afterHandshake(ownUUIDs[id], text)
+			delete(ownUUIDs, id)
+		case strings.HasPrefix(text, "Resync source provides bitmap") && out[id] != noFirstSync:
+			out[id] = firstSyncShortened
 		}
 	}
+	maps.DeleteFunc(out, func(_ diskID, s firstSync) bool { return s == noFirstSync })
 	return out
+}
+
+// afterHandshake takes the lines with the UUIDs of both sides. During a sync, a disk shows that of its source.
+func (s firstSync) afterHandshake(self, peer string) firstSync {
+	switch isLate := currentUUIDOf(self) == currentUUIDOf(peer); {
+	case s == firstSyncShortened:
+		return s
+	case !awaitsFullSync(self):
+		return noFirstSync
+	case !isLate:
+		return max(s, firstSyncRunning)
+	case s == noFirstSync: // a day-0 sync
+		return s
+	}
+	return firstSyncExposed
+}
+
+func currentUUIDOf(handshake string) drbd.UUID {
+	_, uuids, _ := strings.Cut(handshake, " ")
+	first, _, _ := strings.Cut(uuids, ":")
+	current, _ := drbd.ParseUUID(first)
+	return current.WithoutRoleBit()
 }
 
 // awaitsFullSync reports whether a handshake is that of a new disk that must receive all data. Only such a disk has a
@@ -65,7 +105,7 @@ func awaitsFullSync(handshake string) bool {
 type firstSyncs struct {
 	// isCurrent is unset if a resync has begun since the log was read.
 	isCurrent bool
-	shortened map[diskID]bool
+	byDisk    map[diskID]firstSync
 }
 
 func (f *firstSyncs) observe(e Event) {
@@ -74,81 +114,65 @@ func (f *firstSyncs) observe(e Event) {
 	}
 }
 
-// findShortenedFirstSyncs reads the kernel log if a resync has begun, or until the disks that it has found are attached
-// again. If that fails, the next scan tries again.
-func (l *Layer) findShortenedFirstSyncs(ctx context.Context, h hostio.Host, states map[string]State) {
-	l.mu.Lock()
-	isDue := !l.firstSyncs.isCurrent || len(l.firstSyncs.shortened) > 0
-	l.firstSyncs.isCurrent = true
-	if len(states) == 0 {
-		l.firstSyncs.shortened = nil
+// hasLostAllSources reports whether a disk that is being synced has no peer to continue with. A source is Consistent for
+// a moment when it loses the Primary.
+func (s State) hasLostAllSources(volume int) bool {
+	for _, l := range s.Connections {
+		disk := l.Volumes[volume].Disk
+		if l.Connection == drbd.Connected && (disk == drbd.DiskUpToDate || disk == drbd.DiskConsistent) {
+			return false
+		}
 	}
+	return s.Devices[volume].Disk == drbd.DiskInconsistent
+}
+
+// needsLog reports whether a resync has begun, or whether a plan would act on what the log said earlier.
+func (f *firstSyncs) needsLog(states map[string]State) bool {
+	for id, s := range f.byDisk {
+		if s == firstSyncShortened || (s == firstSyncExposed && states[id.resource].hasLostAllSources(id.volume)) {
+			return true
+		}
+	}
+	return !f.isCurrent
+}
+
+// reviewFirstSyncs reads the kernel log if necessary. If that fails, the next scan tries again.
+func (l *Layer) reviewFirstSyncs(ctx context.Context, h hostio.Host, states map[string]State) {
+	l.mu.Lock()
+	maps.DeleteFunc(l.firstSyncs.byDisk, func(id diskID, _ firstSync) bool {
+		_, exists := states[id.resource].Devices[id.volume]
+		return !exists
+	})
+	isDue := l.firstSyncs.needsLog(states)
+	l.firstSyncs.isCurrent = true
 	l.mu.Unlock()
 	if !isDue || len(states) == 0 {
 		return
 	}
 	log, err := kernelLog(ctx, h)
-	shortened := shortenedFirstSyncs(log)
-	maps.DeleteFunc(shortened, func(id diskID, _ bool) bool {
-		_, exists := states[id.resource].Devices[id.volume]
-		return !exists
-	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
 		l.firstSyncs.isCurrent = false
 		return
 	}
-	l.firstSyncs.shortened = shortened
+	l.firstSyncs.byDisk = readFirstSyncs(log, l.firstSyncs.byDisk)
 }
 
-// shortenedVolumes returns the volumes of a resource that must repeat their first sync. It forgets those that have
-// no disk any more.
-func (l *Layer) shortenedVolumes(w *DesiredState) (volumes []int) {
+// volumesWith returns the volumes of a resource whose first sync is in a given state. It forgets those that have no
+// disk any more.
+func (l *Layer) volumesWith(w *DesiredState, state firstSync) (volumes []int) {
 	me, _ := w.Resource.localNode()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, v := range w.Resource.Volumes {
 		id := diskID{w.Resource.Name, v.Number}
 		if me.Diskless {
-			delete(l.firstSyncs.shortened, id)
+			delete(l.firstSyncs.byDisk, id)
 		}
-		if l.firstSyncs.shortened[id] {
+		if l.firstSyncs.byDisk[id] == state {
 			volumes = append(volumes, v.Number)
 		}
 	}
 	return volumes
-}
-
-// detachShortenedSyncs detaches the disks whose first sync was shortened, because DRBD can invalidate neither a Primary
-// nor the target of a running resync. The next plan continues with restartShortenedSync.
-func (p *planner) detachShortenedSyncs() error {
-	for _, v := range p.w.Resource.volumes() {
-		if !slices.Contains(p.o.ShortenedFirstSyncs, v.Number) || !p.isAttached(v.Number) {
-			continue
-		}
-		if len(p.o.peersWithData(v.Number)) == 0 {
-			p.reportUnapplied(fmt.Sprintf("The first sync of volume %d was incomplete, and is repeated when an "+
-				"up-to-date peer is connected. Do not use the volume until then.", v.Number))
-			continue
-		}
-		p.addCommand(provider.EffectModify,
-			fmt.Sprintf("detach the disk of volume %d, whose first sync a reconnect has shortened", v.Number),
-			"drbdsetup", "detach", strconv.Itoa(v.Minor))
-		p.stop = true
-	}
-	return nil
-}
-
-// restartShortenedSync makes a detached disk receive all data again.
-func (p *planner) restartShortenedSync(v Volume, m Metadata) {
-	if !slices.Contains(p.o.ShortenedFirstSyncs, v.Number) {
-		return
-	}
-	why := fmt.Sprintf("repeat the first sync of volume %d, which a reconnect has shortened", v.Number)
-	p.addCommand(provider.EffectModify, why, p.metaCommand(v, "invalidate")...)
-	if hasOldUUID := len(m.History) == 0; hasOldUUID {
-		gi := drbd.SetGI{NodeID: p.localNode().NodeID, Arg: drbd.JustCreated.String()}
-		p.addCommand(provider.EffectModify, why, p.setGICommand(v, gi)...)
-	}
 }

@@ -49,7 +49,8 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	var waiting []string
 	if !in.Preview {
 		waiting = l.withdrawBlankVolumes(in.Resource, &desired, &o)
-		o.ShortenedFirstSyncs = l.shortenedVolumes(&desired)
+		o.ShortenedFirstSyncs = l.volumesWith(&desired, firstSyncShortened)
+		o.ExposedFirstSyncs = l.volumesWith(&desired, firstSyncExposed)
 		o.OvertakenPeers = l.overtakenPeers(in.Resource.Name, desired.Readmit)
 		o.LostPrimaries = l.lostPrimaries(in.Resource.Name)
 	}

@@ -55,7 +55,7 @@ func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	l.recordPrimaries(ctx, h, tree.Resources)
 	l.findLostMarks(tree.Resources)
 	l.findUnreplicatedResyncs(ctx, h, tree.Resources)
-	l.findShortenedFirstSyncs(ctx, h, tree.Resources)
+	l.reviewFirstSyncs(ctx, h, tree.Resources)
 	l.replayRoles(ctx, h, tree.Resources)
 	return &scanResult{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
 		handlers: l.handlers, scanNumber: scan}, nil

@@ -164,6 +164,8 @@ type ObservedState struct {
 	LostPrimaries []int
 	// ShortenedFirstSyncs lists the volumes whose disks have used another bitmap for their first sync.
 	ShortenedFirstSyncs []int
+	// ExposedFirstSyncs lists the volumes to which that could happen after the loss of all sources.
+	ExposedFirstSyncs []int
 	// Primaries is the history of the roles.
 	Primaries PrimaryHistory
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
@@ -284,9 +286,9 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 		return p.out, nil
 	}
 	for _, stage := range []func() error{p.signalLostQuorum, p.endSeparation, p.demoteStaleClient,
-		p.detachShortenedSyncs, p.checkTLS, p.prepareDisks, p.flushResyncs, p.renderConfig, p.detach, p.reconnect,
-		p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS, p.leaveDeletedPath, p.apply, p.limitResyncs,
-		p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
+		p.detachShortenedSyncs, p.detachExposedSyncs, p.checkTLS, p.prepareDisks, p.flushResyncs, p.renderConfig,
+		p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.disconnectForTLS, p.leaveDeletedPath,
+		p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers, p.retryHandshakes} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}

@@ -138,7 +138,7 @@ func (p *planner) prepareMetadata(v Volume) error {
 	if p.restartInterruptedResync(v, l.Meta) || slices.Contains(l.Meta.FullSync, drbd.Day0NodeID) {
 		p.unflagDay0NodeID(v)
 	}
-	p.restartShortenedSync(v, l.Meta)
+	p.restartFirstSync(v, l.Meta)
 	p.checkDay0Bitmap(v, l.Meta)
 	p.replaceMisplacedMarks(v, l.Meta)
 	return nil
