@@ -15,8 +15,8 @@ type DRBD struct {
 	Connections []DRBDConnection `json:"connections,omitempty"`
 	Proxy       *DRBDProxy       `json:"proxy,omitempty"`
 	Volumes     []DRBDVolume     `json:"volumes,omitempty"`
-	// MaxConnectionPingTimeoutTenths is the highest ping-timeout that is set for a single connection of a disk, also one
-	// between two other nodes, or 0. A diskless Primary must wait longer than that before it gives up a peer.
+	// MaxConnectionPingTimeoutTenths is the highest ping-timeout that is set for a single connection of a disk, also
+	// one between two other nodes, or 0. A diskless Primary must wait longer than that before it gives up a peer.
 	MaxConnectionPingTimeoutTenths int `json:"max_connection_ping_timeout_tenths,omitempty"`
 	// Forget maps the node IDs of permanently removed peers to a request number. The node runs DRBD's
 	// forget-peer once per request number, and again whenever it finds the peer.

@@ -56,15 +56,16 @@ func TestOnlyADisklessPrimaryAndItsDisksWaitLonger(t *testing.T) {
 		set := func(path, option, value string) {
 			c.Must("PUT", path, v1.VolumeModify{OverrideProps: map[string]string{"DrbdOptions/Net/" + option: value}})
 		}
+		// The Primary outlasts a slow connection between two other nodes.
+		set("/v1/node-connections/n2/n3", "ping-timeout", "50")
+		expect("n1", "ping-timeout 80;", 2)
 		// With DRBD's own options, the disks ping often instead of the Primary waiting beyond its send timeout.
 		set("/v1/resource-definitions/data", "ping-int", "10")
 		set("/v1/resource-definitions/data", "ping-timeout", "5")
 		expect("n1", longer, 2)
 		expect("n2", "ping-int 1;", 3)
 		expect("n2", "ping-timeout 15;", 2)
-		// The Primary outlasts a slow connection between two other nodes, even one with DRBD's highest timeout.
-		set("/v1/node-connections/n2/n3", "ping-timeout", "50")
-		expect("n1", "ping-timeout 80;", 2)
+		// The disks leave room for the Primary's timeout even with DRBD's highest timeout.
 		set("/v1/resource-definitions/data/resource-connections/n2/n3", "ping-timeout", "300")
 		expect("n3", "ping-timeout 270;", 1)
 		expect("n1", "ping-timeout 300;", 2)

@@ -17,7 +17,7 @@ write() { while [ -e /run/busy ]; do dd if=/run/model bs=16M oflag=direct of=%s 
 (write & write && wait $! && touch /run/done) &>/run/busy.log &`
 
 // busyClient powers off a disk while a diskless Primary has more writes in flight than its sockets hold. Each send that
-// times out restarts DRBD's ping timeout. With DRBD's own ping options, as in an adopted cluster, a ping must fail first.
+// times out restarts DRBD's ping timeout. With DRBD's own ping options, as in an adopted cluster, a ping fails first.
 func busyClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 	log := powerOffUnderBusyClient(ctx, t, l, 5, 45)
 	if !strings.Contains(log, "PingAck did not arrive") || strings.Count(log, "sending time expired") > 1 {
@@ -32,8 +32,8 @@ func patientClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// powerOffUnderBusyClient sets ko-count 0 and a ping timeout, from which that of the client must follow. It returns what
-// the client's kernel has logged about the lost disk.
+// powerOffUnderBusyClient sets ko-count 0 and a ping timeout, from which that of the client must follow. It returns
+// what the client's kernel has logged about the lost disk.
 func powerOffUnderBusyClient(ctx context.Context, t *testing.T, l *vm.Lab, timeoutTenths, clientTenths int) string {
 	t.Helper()
 	c, client := bringUpReplicated(ctx, t, l), l.Node(4)

@@ -58,8 +58,8 @@ const (
 	shortenedSync = "Resync source provides bitmap"
 )
 
-// loseSyncSources runs a fault during a first sync with a late second source, and then checks the data. cutOff separates
-// the target from both sources. reconnect lets it finish with the second one.
+// loseSyncSources runs a fault during a first sync with a late second source, and then checks the data. cutOff
+// separates the target from both sources. reconnect lets it finish with the second one.
 func loseSyncSources(ctx context.Context, t *testing.T, l *vm.Lab,
 	fault func(c cluster, target *vm.Node, cutOff, reconnect func()),
 ) {

@@ -35,7 +35,7 @@ const (
 	firstSyncRunning
 	// firstSyncExposed has had a source that connected late, and must not continue after it has lost all sources.
 	firstSyncExposed
-	// firstSyncShortened has used another bitmap, so that the disk lacks data whatever its state is.
+	// firstSyncShortened has used another bitmap, so that data is missing whatever the state of the disk is.
 	firstSyncShortened
 )
 
@@ -114,8 +114,8 @@ func (f *firstSyncs) observe(e Event) {
 	}
 }
 
-// hasLostAllSources reports whether a disk that is being synced has no peer to continue with. A source is Consistent for
-// a moment when it loses the Primary.
+// hasLostAllSources reports whether a disk that is being synced has no peer to continue with. A source is Consistent
+// for a moment when it loses the Primary.
 func (s State) hasLostAllSources(volume int) bool {
 	for _, l := range s.Connections {
 		disk := l.Volumes[volume].Disk

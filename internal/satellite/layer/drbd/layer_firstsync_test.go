@@ -19,7 +19,8 @@ func TestReadFirstSyncs(t *testing.T) {
 		source   = "81E149A691A26F3A"
 	)
 	handshake := func(current, bitmap, history, flags string) string {
-		return prefix + "self " + current + ":" + bitmap + ":" + history + ":" + none + " bits:2555 flags:" + flags + "\n" +
+		self := strings.Join([]string{current, bitmap, history, none}, ":")
+		return prefix + "self " + self + " bits:2555 flags:" + flags + "\n" +
 			prefix + "peer 81E149A691A26F3B:" + adopted + ":" + none + ":" + none + " bits:2 flags:20\n"
 	}
 	first, again := handshake("0000000000000004", unused, none, "24"), handshake(adopted, unused, none, "2124")

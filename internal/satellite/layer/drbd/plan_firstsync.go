@@ -65,6 +65,6 @@ func (p *planner) restartFirstSync(v Volume, m Metadata) {
 // isInFullFirstSync is awaitsFullSync for the metadata of a disk whose sync has begun.
 func (m Metadata) isInFullFirstSync() bool {
 	current := m.Current.WithoutRoleBit()
-	isUnusedGeneration := func(peer int) bool { return m.Bitmap[peer] != 0 && m.Bitmap[peer].WithoutRoleBit() != current }
+	isUnusedGeneration := func(id int) bool { return m.Bitmap[id] != 0 && m.Bitmap[id].WithoutRoleBit() != current }
 	return m.Inconsistent && current != drbd.JustCreated && slices.ContainsFunc(m.Slots, isUnusedGeneration)
 }
