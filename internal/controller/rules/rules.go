@@ -51,7 +51,7 @@ func All() []engine.Rule {
 		forEach("export kept volumes again", touchedDefinitions, gateway.RestoreExports),
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("compare new encrypted volumes", touchedDefinitions, compareBlankVolumes),
-		forEach("remove deleted replicas", touchedDefinitions, reapResources),
+		forEach("remove deleted replicas", touchedOrOnChangedNode, reapResources),
 		forEach("forget former peers", touchedDefinitions, forgetPeers),
 		forEach("retire ports", touchedDefinitions, retirePorts),
 		forEach("reset volumes without data", touchedLiveDefinitions, lifecycle.ResetLostVolumes),
@@ -197,6 +197,11 @@ func recordDeletion(tx *model.Tx, r *model.Resource) {
 func reapResources(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.Deleting == nil {
+			continue
+		}
+		// A node's first report precedes its coming online. Without this replica, quorum would be turned off before the
+		// node can get the tiebreaker.
+		if !tx.Online(r.Node) && replica.DepartingVoter(tx.World, d.Name) == r.Node {
 			continue
 		}
 		if st, ok := replica.CurrentStatus(tx.World, r); ok && st.Progress == model.ProgressDeleted {

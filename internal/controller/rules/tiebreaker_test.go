@@ -87,3 +87,38 @@ func TestFutureTiebreakerIsOpened(t *testing.T) {
 	c.settle()
 	c.expect("n0=diskless, n1=disk, n2=disk")
 }
+
+// A satellite counts as online only after its first report, which may already confirm a deletion.
+func TestQuorumOutlastsADeletionInTheFirstReport(t *testing.T) {
+	c := newCluster(t, 3, 2)
+	c.addDisks("n0", "n1")
+	c.settle()
+	c.setInUse("n2", true)
+	c.settle()
+	c.expect("n0=disk, n1=disk, n2=diskless")
+	c.setOnline("n2", false)
+	c.do(func(tx *model.Tx) error {
+		r, _ := tx.Resources.Get("d", "n2")
+		replica.Delete(tx, r)
+		return nil
+	})
+	c.settle()
+	c.do(func(tx *model.Tx) error {
+		node, _ := tx.NodeStatus.Get("n2")
+		connecting := *node
+		connecting.State = model.ConnConnected
+		tx.SetNodeStatus(&connecting)
+		return nil
+	})
+	deletion := desired.Resource(c.w, c.replica("n2")).Fingerprint
+	c.do(func(tx *model.Tx) error {
+		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n2", Fingerprint: deletion,
+			Progress: model.ProgressDeleted})
+		return nil
+	})
+	if got := c.prop(replica.KeyQuorum); got != "majority" {
+		t.Errorf("before the node is online, quorum is %q", got)
+	}
+	c.setOnline("n2", true)
+	c.expect("n0=disk, n1=disk, n2=tiebreaker")
+}

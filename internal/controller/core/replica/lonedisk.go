@@ -124,7 +124,7 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 		return drbd.QuorumDecision{Value: drbd.QuorumMajority,
 			Reason: "Quorum of resource '" + in.Resource + "' stays majority: the disks that are online may be behind."}
 	}
-	if node := departingVoter(w, in.Resource); isOn && in.AutoTiebreaker && node != "" {
+	if node := DepartingVoter(w, in.Resource); isOn && in.AutoTiebreaker && node != "" {
 		return drbd.QuorumDecision{Value: drbd.QuorumMajority, Reason: "Quorum of resource '" + in.Resource +
 			"' stays majority: node '" + node + "' can break the tie again once its diskless replica has been deleted."}
 	}
@@ -138,10 +138,10 @@ func DecideQuorum(w *model.World, in drbd.QuorumInput) drbd.QuorumDecision {
 	return decision
 }
 
-// departingVoter returns a node whose diskless replica was the third vote of two disks and is being deleted, or "".
+// DepartingVoter returns a node whose diskless replica was the third vote of two disks and is being deleted, or "".
 // Drivers delete the replica of a node that has failed. That must have the same effect as the failure of a tiebreaker,
 // which keeps quorum on until the node is evicted.
-func departingVoter(w *model.World, definition string) (node string) {
+func DepartingVoter(w *model.World, definition string) (node string) {
 	disks := 0
 	for r := range w.Resources.Under(definition) {
 		wasVoter := r.Diskless == model.DRBDDiskless && r.DRBD != nil && !r.DRBD.Client && !r.Inactive
