@@ -126,6 +126,14 @@ func (s State) hasLostAllSources(volume int) bool {
 	return s.Devices[volume].Disk == drbd.DiskInconsistent
 }
 
+// forgetRemoved keeps the lines about a deleted volume from being applied to a new one with the same name.
+func (f *firstSyncs) forgetRemoved(states map[string]State) {
+	maps.DeleteFunc(f.byDisk, func(id diskID, _ firstSync) bool {
+		_, exists := states[id.resource].Devices[id.volume]
+		return !exists
+	})
+}
+
 // needsLog reports whether a resync has begun, or whether a plan would act on what the log said earlier.
 func (f *firstSyncs) needsLog(states map[string]State) bool {
 	for id, s := range f.byDisk {
@@ -139,10 +147,7 @@ func (f *firstSyncs) needsLog(states map[string]State) bool {
 // reviewFirstSyncs reads the kernel log if necessary. If that fails, the next scan tries again.
 func (l *Layer) reviewFirstSyncs(ctx context.Context, h hostio.Host, states map[string]State) {
 	l.mu.Lock()
-	maps.DeleteFunc(l.firstSyncs.byDisk, func(id diskID, _ firstSync) bool {
-		_, exists := states[id.resource].Devices[id.volume]
-		return !exists
-	})
+	l.firstSyncs.forgetRemoved(states)
 	isDue := l.firstSyncs.needsLog(states)
 	l.firstSyncs.isCurrent = true
 	l.mu.Unlock()
@@ -157,6 +162,7 @@ func (l *Layer) reviewFirstSyncs(ctx context.Context, h hostio.Host, states map[
 		return
 	}
 	l.firstSyncs.byDisk = readFirstSyncs(log, l.firstSyncs.byDisk)
+	l.firstSyncs.forgetRemoved(states)
 }
 
 // volumesWith returns the volumes of a resource whose first sync is in a given state. It forgets those that have no
