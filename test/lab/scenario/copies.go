@@ -187,7 +187,7 @@ func snapshotFollowsEvacuation(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "snapshot", "delete", "vol", "before", "-n", "n2")
 	c.runCLI(ctx, t, "volume-definition", "create", "vol", "8M")
 	c.runCLI(ctx, t, "resource-definition", "wait-sync", "vol")
-	t.Log(c.runCLI(ctx, t, "snapshot", "rollback", "vol", "before"))
+	c.rollBack(ctx, t, "vol", "before")
 	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
 	for _, n := range l.Nodes()[1:] {
 		if got := mustShell(ctx, t, n, sumData+"; ! lvs vg/vol_00001 2>/dev/null"); got != want {

@@ -102,9 +102,7 @@ func (c cluster) startSyncFromTwoSources(ctx context.Context, t *testing.T) stri
 	write := "dd if=/run/model oflag=direct status=none of=" + c.device(ctx, t, source, "vol")
 	sum := mustShell(ctx, t, source, "head -c 16M /dev/urandom >/run/model; "+write+" bs=1M; sha256sum </run/model")
 	c.runCLI(ctx, t, "snapshot", "create", "vol", "s1")
-	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "s1")
-	// On a slow host, the request stops waiting before the replicas have been created again.
-	c.awaitOutput(ctx, t, "rollback", "operation", "list", "--states", "succeeded")
+	c.rollBack(ctx, t, "vol", "s1")
 	c.runCLI(ctx, t, "resource", "deactivate", "n1", "vol")
 	mustShell(ctx, t, source, write+" bs=4k count=1") // starts a new data generation
 

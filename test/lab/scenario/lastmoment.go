@@ -114,7 +114,7 @@ func openedDuringRollback(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}
 	}
 	c.awaitUnused(ctx, t, "vol")
-	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "empty")
+	c.rollBack(ctx, t, "vol", "empty")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	mustShell(ctx, t, user, "mount "+dev+" /mnt; test ! -e /mnt/data; umount /mnt")
 }

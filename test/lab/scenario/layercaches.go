@@ -100,7 +100,7 @@ func cacheSnapshots(ctx context.Context, t *testing.T, l *vm.Lab) {
 		newer := overwrite(ctx, t, n, c.awaitDevice(ctx, t, n, name))
 		c.runCLI(ctx, t, "resource-definition", "clone", name, name+"-clone")
 		checkSum(t, name+": the clone", deviceChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, name+"-clone")), newer)
-		c.runCLI(ctx, t, "snapshot", "rollback", name, "s1")
+		c.rollBack(ctx, t, name, "s1")
 		checkSum(t, name+": after the rollback", deviceChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, name)), want)
 		mustShell(ctx, t, n, "dmsetup ls | grep cache_"+name+"_00000")
 	}

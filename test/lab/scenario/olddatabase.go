@@ -46,7 +46,7 @@ func oldDatabase(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "snapshot", "create", "n1", "n2", "secret", "before") // the rollback formats n3 with a new key
 	noError(t, c.exportDatabase(ctx))
 
-	c.runCLI(ctx, t, "snapshot", "rollback", "secret", "before")
+	c.rollBack(ctx, t, "secret", "before")
 	c.awaitListed(ctx, t, "secret", 3)
 	sum := createTestFile(ctx, t, l.Node(2), c.device(ctx, t, l.Node(2), "secret"), "/run/fill", 8)
 	mustRun(ctx, t, l.Node(2), "umount", "/run/fill")

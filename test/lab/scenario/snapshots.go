@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -120,7 +121,7 @@ func rollbackWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 		out := c.runCLI(ctx, t, "--no-color", "node", "list")
 		return strings.Contains(out, "OFFLINE"), out
 	})
-	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "good")
+	c.rollBack(ctx, t, "vol", "good")
 	c.awaitListed(ctx, t, "vol", 2)
 	c.checkData(ctx, t, want, 1, 2)
 	noError(t, l.Node(3).PowerOn(ctx))
@@ -187,7 +188,7 @@ func restoreWithInternalMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.runCLI(ctx, t, "snapshot", object, "restore", "--from-resource", "vol", "--from-snapshot", "full",
 			"--to-resource", "copy")
 	}
-	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "full")
+	c.rollBack(ctx, t, "vol", "full")
 	for _, resource := range []string{"copy", "clone", "backup", "vol"} {
 		c.awaitListed(ctx, t, resource, 1)
 		mustShell(ctx, t, n, "drbdsetup show "+resource+" | grep 'meta-disk.*internal'")
@@ -208,7 +209,7 @@ func rollbackAfterGrowth(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "snapshot", "create", "vol", "small")
 	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "16M")
 	c.awaitSize(ctx, t, n, device, 16)
-	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "small")
+	c.rollBack(ctx, t, "vol", "small")
 	c.awaitListed(ctx, t, "vol", 3)
 	c.checkBackingDevices(ctx, t, map[string]string{"vol": mustShell(ctx, t, n, "sha256sum </run/model")}, 3)
 }
@@ -249,5 +250,15 @@ chmod +x $lvcreate`)
 	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
 		c.verifyLoad(ctx, t, n, "vol")
+	}
+}
+
+// rollBack rolls a resource back. On a slow host, the request stops waiting before the operation has ended.
+func (c cluster) rollBack(ctx context.Context, t *testing.T, resource, snapshot string) {
+	t.Helper()
+	out := c.runCLI(ctx, t, "snapshot", "rollback", resource, snapshot)
+	t.Log(out)
+	if match := regexp.MustCompile(`operation wait ([0-9a-f-]+)`).FindStringSubmatch(out); match != nil {
+		c.runCLI(ctx, t, "operation", "wait", match[1])
 	}
 }
