@@ -14,7 +14,7 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 		"full", "force",
 		"discard-my-data", "clear-bitmap", "force-resync", "assume-clean", "size:", "diskless",
 		"on-no-data-accessible:", "on-no-quorum:", "start:", "stop:", "reset-bitmap:", "sync-from-peer-node-id:",
-		"ping-int:", "ping-timeout:", "socket-check-timeout:", "ko-count:")
+		"ping-int:", "ping-timeout:", "socket-check-timeout:", "timeout:", "ko-count:")
 	if bad != nil {
 		return *bad
 	}

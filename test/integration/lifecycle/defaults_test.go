@@ -85,7 +85,7 @@ func TestKOCountSuitsThePingTimeoutOfADisklessPrimary(t *testing.T) {
 		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
 		c.HoldOpen("n4")
 		for _, step := range []struct{ timeout, koCount, want string }{
-			{"60", "0", "7"}, {"90", "0", "7"}, {"20", "1", "3"}, {"20", "9", "9"}, {"1", "0", "45"},
+			{"60", "0", "7"}, {"90", "0", "7"}, {"20", "1", "3"}, {"20", "30", "8"}, {"60", "9", "9"}, {"1", "0", "45"},
 		} {
 			c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
 				"DrbdOptions/Net/timeout": step.timeout, "DrbdOptions/Net/ko-count": step.koCount}})
@@ -97,6 +97,37 @@ func TestKOCountSuitsThePingTimeoutOfADisklessPrimary(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+func TestSendTimeoutOutlastsThePingTimeoutOfADisklessPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 4)
+		defer c.Close()
+		expect := func(option string, onClient, onDisk int) {
+			t.Helper()
+			time.Sleep(time.Minute) // simulated time
+			for node, want := range map[string]int{"n4": onClient, "n1": onDisk} {
+				if text := readResourceFile(t, c, node); strings.Count(text, option) != want {
+					t.Errorf("%s does not have %q %d times:\n%s", node, option, want, text)
+				}
+			}
+		}
+		setPingTimeout := func(tenths string) {
+			c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{
+				OverrideProps: map[string]string{"DrbdOptions/Net/ping-timeout": tenths}})
+		}
+		setPingTimeout("30")
+		c.Must("POST", "/v1/resource-definitions/data/resources/n4/make-available", v1.ResourceMakeAvailable{})
+		expect(" timeout 90;", 3, 1) // before the promotion, which does not reconnect
+		c.HoldOpen("n4")
+		expect(" timeout 90;", 3, 1)
+		expect("ko-count 5;", 3, 1) // 45 seconds for a hung disk, instead of 42
+		setPingTimeout("300")
+		expect(" timeout 330;", 3, 1)
+		expect("ko-count 5;", 3, 1) // 30 seconds on the connections that began with DRBD's timeout
+		setPingTimeout("29")
+		expect(" timeout 60;", 3, 3)
 	})
 }
 

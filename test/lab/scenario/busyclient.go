@@ -19,30 +19,52 @@ write() { while [ -e /run/busy ]; do dd if=/run/model bs=16M oflag=direct of=%s 
 // busyClient powers off a disk while a diskless Primary has more writes in flight than its sockets hold. Each send that
 // times out restarts DRBD's ping timeout. With DRBD's own ping options, as in an adopted cluster, a ping fails first.
 func busyClient(ctx context.Context, t *testing.T, l *vm.Lab) {
-	log := powerOffUnderBusyClient(ctx, t, l, 5, 45)
+	c := bringUpClient(ctx, t, l, 5)
+	expectFailedPing(t, c.powerOffUnderBusyClient(ctx, t, 45))
+}
+
+// patientClient is busyClient with a ping timeout above DRBD's send timeout, which must follow it.
+func patientClient(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpClient(ctx, t, l, 50)
+	expectFailedPing(t, c.powerOffUnderBusyClient(ctx, t, 80))
+}
+
+// retunedClient raises the ping timeout of established connections, which keep their send timeout. That must not block
+// the writes forever.
+func retunedClient(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpClient(ctx, t, l, 5)
+	c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--ping-timeout", "185")
+	if log := c.powerOffUnderBusyClient(ctx, t, 215); !strings.Contains(log, "sending time expired") {
+		t.Errorf("no send has timed out:\n%s", log)
+	}
+}
+
+func expectFailedPing(t *testing.T, log string) {
+	t.Helper()
 	if !strings.Contains(log, "PingAck did not arrive") || strings.Count(log, "sending time expired") > 1 {
 		t.Errorf("the connection has outlived its ping timeout:\n%s", log)
 	}
 }
 
-// patientClient is busyClient with a ping timeout above the send timeout, which must not block the writes forever.
-func patientClient(ctx context.Context, t *testing.T, l *vm.Lab) {
-	if log := powerOffUnderBusyClient(ctx, t, l, 185, 215); !strings.Contains(log, "sending time expired") {
-		t.Errorf("no send has timed out:\n%s", log)
-	}
-}
-
-// powerOffUnderBusyClient sets ko-count 0 and a ping timeout, from which that of the client must follow. It returns
-// what the client's kernel has logged about the lost disk.
-func powerOffUnderBusyClient(ctx context.Context, t *testing.T, l *vm.Lab, timeoutTenths, clientTenths int) string {
+// bringUpClient makes n4 a diskless Primary of three disks, with ko-count 0 and the given ping timeout.
+func bringUpClient(ctx context.Context, t *testing.T, l *vm.Lab, timeoutTenths int) cluster {
 	t.Helper()
-	c, client := bringUpReplicated(ctx, t, l), l.Node(4)
+	c := bringUpReplicated(ctx, t, l)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "16M", "--definition-only")
 	c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--ko-count", "0", "--ping-int", "10",
 		"--ping-timeout", strconv.Itoa(timeoutTenths))
 	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "n3", "vol", "--storage-pool", pool)
 	c.runCLI(ctx, t, "resource", "make-available", "n4", "vol")
-	c.writeAndHold(ctx, t, client, "vol")
+	c.writeAndHold(ctx, t, l.Node(4), "vol")
+	c.awaitScript(ctx, t, l.Node(4), "the connections", "[ $(drbdsetup status vol | grep -c peer-disk:UpToDate) = 3 ]")
+	return c
+}
+
+// powerOffUnderBusyClient first waits for the client's ping timeout. It returns what the client's kernel has logged
+// about the lost disk.
+func (c cluster) powerOffUnderBusyClient(ctx context.Context, t *testing.T, clientTenths int) string {
+	t.Helper()
+	l, client := c.lab, c.lab.Node(4)
 	c.awaitScript(ctx, t, client, "the longer ping timeout",
 		fmt.Sprintf("[ $(drbdsetup show vol | grep -c 'ping-timeout[[:space:]]*%d;') = 3 ]", clientTenths))
 	sum := mustShell(ctx, t, client, "head -c 16M /dev/urandom >/run/model; sha256sum </run/model")

@@ -291,6 +291,7 @@ func zoneScenarios(drbd []string) []Scenario {
 		{Name: "failures/stale-client", Modules: drbd, Binaries: true, Run: staleClient},
 		{Name: "failures/busy-client", Nodes: 4, Modules: drbd, Binaries: true, Run: busyClient},
 		{Name: "failures/patient-client", Nodes: 4, Modules: drbd, Binaries: true, Run: patientClient},
+		{Name: "failures/retuned-client", Nodes: 4, Modules: drbd, Binaries: true, Run: retunedClient},
 		{Name: "failures/zone-returns", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneReturns},
 		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
 		{Name: "failures/resync-under-client", Modules: drbd, Binaries: true, Run: resyncUnderClient},

@@ -26,6 +26,10 @@ const (
 		pingTimeoutUnit)
 	// defaultKOCount and maxKOCount are those of DRBD.
 	defaultKOCount, maxKOCount = 7, 200
+	// defaultSendTimeoutTenths is DRBD's default for the option timeout.
+	defaultSendTimeoutTenths = 60
+	// sendTimeoutMargin lets a ping fail before a send that has blocked at the same time.
+	sendTimeoutMargin = time.Second
 )
 
 // pingOptions determine when a connection counts as lost. They are in DRBD's units.
@@ -33,6 +37,8 @@ type pingOptions struct {
 	intervalSeconds, timeoutTenths int
 	// socketCheckTenths is how long a new connection waits before it is used, or 0 to follow the timeout.
 	socketCheckTenths int
+	// sendTimeoutTenths is how long a send may block before DRBD pings the peer.
+	sendTimeoutTenths int
 	// koCount is the number of send timeouts after which a peer is dropped, or 0 for no limit.
 	koCount int
 }
@@ -41,12 +47,8 @@ type pingOptions struct {
 func (r *Resource) pingOptionsTo(peer Node) pingOptions {
 	net := r.effectiveNet(peer)
 	return pingOptions{intervalSeconds: numberOr(net["ping-int"], 10), timeoutTenths: numberOr(net["ping-timeout"], 5),
-		socketCheckTenths: numberOr(net["socket-check-timeout"], 0), koCount: numberOr(net["ko-count"], defaultKOCount)}
-}
-
-// sendTimeoutTenthsTo returns how long a send to a peer may block before DRBD pings it.
-func (r *Resource) sendTimeoutTenthsTo(peer Node) int {
-	return max(1, numberOr(r.effectiveNet(peer)["timeout"], 60))
+		socketCheckTenths: numberOr(net["socket-check-timeout"], 0), koCount: numberOr(net["ko-count"], defaultKOCount),
+		sendTimeoutTenths: max(1, numberOr(net["timeout"], defaultSendTimeoutTenths))}
 }
 
 func (o pingOptions) list() []Option {
@@ -54,6 +56,7 @@ func (o pingOptions) list() []Option {
 		{Name: "ping-int", Value: strconv.Itoa(o.intervalSeconds)},
 		{Name: "ping-timeout", Value: strconv.Itoa(o.timeoutTenths)},
 		{Name: "socket-check-timeout", Value: strconv.Itoa(o.socketCheckTenths)},
+		{Name: "timeout", Value: strconv.Itoa(o.sendTimeoutTenths)},
 		{Name: "ko-count", Value: strconv.Itoa(o.koCount)},
 	}
 }
@@ -64,7 +67,7 @@ func (o pingOptions) detectionTime() time.Duration {
 }
 
 // forDisk returns the options with which a disk notices a partition soon. The timeout of a diskless Primary follows
-// from that, and should stay below the send timeout; see koCountFor.
+// from that, and should stay below the send timeout; see sendTimeoutFor.
 func (o pingOptions) forDisk() pingOptions {
 	if o.intervalSeconds > shortestPingIntervalSeconds {
 		o.intervalSeconds, o.timeoutTenths = shortestPingIntervalSeconds, max(o.timeoutTenths, minFrequentTimeoutTenths)
@@ -89,13 +92,19 @@ func (p *planner) outlastDisks(r *Resource) {
 	for _, n := range r.peers() {
 		usual := r.pingOptionsTo(n)
 		usual.socketCheckTenths = cmp.Or(usual.socketCheckTenths, usual.timeoutTenths)
-		switch {
-		case p.joinsDisklessPrimaryAndDisk(n):
-			longer.socketCheckTenths = usual.socketCheckTenths
-			longer.koCount = koCountFor(longer.timeoutTenths, r.sendTimeoutTenthsTo(n), usual.koCount)
-			r.setPingOptionsTo(n, longer)
-		case !p.localNode().Diskless:
-			r.setPingOptionsTo(n, usual.forDisk())
+		options := usual
+		if !p.localNode().Diskless {
+			options = usual.forDisk()
+		}
+		if p.localNode().Diskless != n.Diskless { // in any role, because a connection keeps its first send timeout
+			options.sendTimeoutTenths = sendTimeoutFor(longer, usual)
+		}
+		if p.joinsDisklessPrimaryAndDisk(n) {
+			options.intervalSeconds, options.timeoutTenths = longer.intervalSeconds, longer.timeoutTenths
+			options.koCount = koCountFor(options, usual)
+		}
+		if options != usual || !p.localNode().Diskless {
+			r.setPingOptionsTo(n, options)
 		}
 	}
 }
@@ -115,13 +124,24 @@ func (r *Resource) setPingOptionsTo(peer Node, options pingOptions) {
 	r.Connections = withConnection(r.Connections, c)
 }
 
-// koCountFor adapts the configured ko-count to a longer ping timeout. It must not end a connection before that timeout.
-// It must also set a limit, because each send timeout restarts the ping timeout, so that a dead peer would block I/O
-// forever (DRBD 9.3.5, drbd_send_ping_wf). A long send timeout does not rule that out: an established connection keeps
-// the one that it began with.
-func koCountFor(pingTimeoutTenths, sendTimeoutTenths, configured int) int {
-	outlasting := (pingTimeoutTenths + sendTimeoutTenths - 1) / sendTimeoutTenths
-	return min(max(cmp.Or(configured, defaultKOCount), outlasting), maxKOCount)
+// sendTimeoutFor returns a send timeout in tenths of a second that lets the longer ping timeout expire. Each send
+// timeout restarts the ping timeout (DRBD 9.3.5, drbd_send_ping_wf).
+func sendTimeoutFor(longer, configured pingOptions) int {
+	if configured.sendTimeoutTenths > longer.timeoutTenths {
+		return configured.sendTimeoutTenths
+	}
+	return int((longer.detectionTime() + sendTimeoutMargin) / pingTimeoutUnit)
+}
+
+// koCountFor adapts the configured ko-count to longer timeouts, so that a hung disk is dropped after about the same
+// time. An established connection can still have a shorter send timeout. The count must not end that connection before
+// the ping timeout, and must set a limit, because a dead peer would otherwise block I/O forever.
+func koCountFor(longer, configured pingOptions) int {
+	limitTenths := cmp.Or(configured.koCount, defaultKOCount) * configured.sendTimeoutTenths
+	equivalent := (limitTenths + longer.sendTimeoutTenths - 1) / longer.sendTimeoutTenths
+	shortestTenths := min(configured.sendTimeoutTenths, defaultSendTimeoutTenths)
+	outlasting := (longer.timeoutTenths + shortestTenths - 1) / shortestTenths
+	return min(max(equivalent, outlasting), maxKOCount)
 }
 
 // canStrandDisklessPrimary reports whether two other nodes can have quorum while a diskless node reaches a disk.
@@ -142,7 +162,7 @@ func (r *Resource) disklessPingOptions() pingOptions {
 }
 
 var (
-	pingOptionLine = regexp.MustCompile(`(?m)^\s*(ping-int|ping-timeout|socket-check-timeout|ko-count) \d+;.*\n`)
+	pingOptionLine = regexp.MustCompile(`(?m)^\s*(ping-int|(ping-|socket-check-)?timeout|ko-count) \d+;.*\n`)
 	emptyNetBlock  = regexp.MustCompile(`(?m)^\s*net\s*\{\s*\}\n`)
 )
 

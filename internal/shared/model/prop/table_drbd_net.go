@@ -72,7 +72,8 @@ func drbdLinkTable() []Property {
 		{Key: ns + "load-balance-paths", Constraint: yesNo(), Default: "no", in: in,
 			Help: "Whether traffic is spread over all paths"},
 		{Key: ns + "ping-int", Constraint: drbdNumber(1, 120, '1'), Default: "10", Unit: "seconds", in: in,
-			Help: "Idle time after which a keep-alive packet is sent to the peer"},
+			Help: "Idle time after which a keep-alive packet is sent to the peer; disks use 1 if their resource " +
+				"has quorum, a diskless node and at least four nodes"},
 		{Key: ns + "ping-timeout", Constraint: drbdNumber(1, 300, '1'), Default: "5", Unit: "1/10 seconds", in: in,
 			Help: "Timeout for the response to a keep-alive packet"},
 		{Key: ns + "rcvbuf-size", Constraint: drbdNumber(0, 134217728, '1'), Default: "0", Unit: "bytes", in: in,
