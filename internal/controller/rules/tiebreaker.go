@@ -195,6 +195,9 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 	if !ok && !hasVoter {
 		c, ok = placement.PlaceTiebreaker(tx.World, d, stack, nil) // it covers the failure of a node
 	}
+	if !ok && !hasVoter {
+		c, ok = placeOfDepartedVoter(tx, d)
+	}
 	if !ok {
 		if hasVoter || d.Moves != nil || !needsTiebreakerAfterMigration(tx, d) {
 			return false
@@ -233,6 +236,15 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 	addNote(tx, v1.InfoTieBreakerCreated, d.Name, c.Node, reason,
 		"A tiebreaker of resource '"+d.Name+"' was created on node '"+c.Node+"'.")
 	return true
+}
+
+// placeOfDepartedVoter returns the place of a third vote that this transaction has removed. A deletion on an online
+// node keeps the vote even if the node takes no new replicas, as in maintenance mode. One that had to wait for its node
+// must end in the same way, or quorum would be turned off.
+func placeOfDepartedVoter(tx *model.Tx, d *model.Definition) (placement.Location, bool) {
+	node := replica.DepartingVoter(tx.Base(), d.Name)
+	_, remains := tx.Resources.Get(d.Name, node)
+	return placement.Location{Node: node}, !remains && tx.Online(node) && !replica.IsNodeVacating(tx.World, node)
 }
 
 func addNote(tx *model.Tx, code v1.Code, definition, node, reason, message string) {

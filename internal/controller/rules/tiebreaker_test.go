@@ -122,3 +122,28 @@ func TestQuorumOutlastsADeletionInTheFirstReport(t *testing.T) {
 	c.setOnline("n2", true)
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 }
+
+func TestDeletedVoterReturnsAsTiebreakerToANodeInMaintenance(t *testing.T) {
+	c := newCluster(t, 3, 2)
+	c.addDisks("n0", "n1")
+	c.settle()
+	c.setInUse("n2", true)
+	c.settle()
+	c.setOnline("n2", false)
+	c.do(func(tx *model.Tx) error {
+		node, _ := tx.Nodes.Get("n2")
+		next := *node
+		next.Maintenance = &model.Maintenance{}
+		tx.PutNode(&next)
+		r, _ := tx.Resources.Get("d", "n2")
+		replica.Delete(tx, r)
+		return nil
+	})
+	c.settle()
+	c.setOnline("n2", true)
+	c.settle()
+	c.expect("n0=disk, n1=disk, n2=tiebreaker")
+	if got := c.prop(replica.KeyQuorum); got != "majority" {
+		t.Errorf("quorum is %q", got)
+	}
+}

@@ -68,6 +68,11 @@ func TiebreakerAdvice(w *model.World, d *model.Definition) string {
 			return "Give the client a vote with 'resource toggle-disk " + r.Node + " " + d.Name + " --diskless'."
 		}
 	}
+	for n := range w.Nodes.All {
+		if _, hasReplica := w.Resources.Get(d.Name, n.Name); !hasReplica && w.InMaintenance(n.Name) {
+			return "End the maintenance of node '" + n.Name + "', or add a node with a satellite and DRBD."
+		}
+	}
 	return "Add a node with a satellite and DRBD; it is then used automatically."
 }
 
