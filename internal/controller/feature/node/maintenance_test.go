@@ -85,6 +85,7 @@ func TestOfflineNode(t *testing.T) {
 			}
 		}
 		c.ExpectRejected("POST", enter("n2"), nil, "would lose quorum")
+		c.ExpectRejected("POST", enter("n2"), nil, "(node 'n1' is offline)")
 		clustertest.ExpectWarning(c.t, c.Must("POST", enter("n2"), v1.MaintenanceEnter{Force: true}), "at risk")
 	})
 }

@@ -89,7 +89,25 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 	case r.DRBD == nil:
 		return "is not replicated"
 	case impact.Outcome == v1.FailureNoData:
-		return "would have no up-to-date replica"
+		return "would have no up-to-date replica" + describeAbsences(w, r)
 	}
-	return "would lose quorum: " + impact.Cause
+	return "would lose quorum: " + impact.Cause + describeAbsences(w, r)
+}
+
+// describeAbsences names the other nodes of a resource that do not count, or returns "".
+func describeAbsences(w *model.World, r *model.Resource) string {
+	var absences []string
+	for o := range w.Resources.Under(r.Definition) {
+		switch {
+		case o.Node == r.Node:
+		case w.InMaintenance(o.Node):
+			absences = append(absences, "node '"+o.Node+"' is in maintenance mode")
+		case !w.Online(o.Node):
+			absences = append(absences, "node '"+o.Node+"' is offline")
+		}
+	}
+	if absences == nil {
+		return ""
+	}
+	return " (" + strings.Join(absences, ", ") + ")"
 }
