@@ -83,7 +83,19 @@ func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 			})
 		}
 	}
-	return slices.Concat(out, poolFindings(w, d), detachedDiskFindings(w, d), offlineHandshakeFindings(w, d))
+	return slices.Concat(out, poolFindings(w, d), detachedDiskFindings(w, d), offlineHandshakeFindings(w, d),
+		departingVoterFindings(w, d))
+}
+
+// departingVoterFindings reports a missing third vote that the inspection skips, because its replica is being deleted.
+func departingVoterFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
+	node := replica.DepartingVoter(w, d.Name)
+	if node == "" || w.Online(node) || !replica.UsesQuorum(w, d) || len(replica.Replicas(w, d.Name)) > 3 {
+		return nil
+	}
+	return []v1.DoctorFinding{{Kind: v1.DoctorUnreachable, Nodes: []string{node},
+		Message: "Node '" + node + "' is offline, so the third vote is missing until it returns. " +
+			replica.TiebreakerAdvice(w, d)}}
 }
 
 // reportedFailure returns the error that an online satellite has reported for r, or nil.

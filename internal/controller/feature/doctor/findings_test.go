@@ -97,6 +97,23 @@ func TestSatelliteErrorIsFinding(t *testing.T) {
 	})
 }
 
+func TestDoctorReportsADeletedThirdVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 3)
+		defer c.Close()
+		const n3 = "/v1/resource-definitions/data/resources/n3"
+		c.Must("PUT", n3+"/toggle-disk/diskless", nil)
+		time.Sleep(time.Minute) // simulated time
+		c.Node("n3").Stop()
+		time.Sleep(time.Minute)
+		c.Must("DELETE", n3, nil)
+		f, _ := findingOfKind(c, v1.DoctorUnreachable)
+		if !strings.Contains(f.Message, "the third vote is missing") {
+			t.Errorf("diagnoses = %+v", cluster.Get[[]v1.Diagnosis](c, "/v1/doctor"))
+		}
+	})
+}
+
 // TestDoctorWithoutReplication checks that a resource without DRBD is unhealthy while its node is offline.
 func TestDoctorWithoutReplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
