@@ -37,7 +37,7 @@ func All() []engine.Rule {
 		forEach("track the lone disk", affectedLiveDRBDDefinitions, trackLoneDisk),
 		forEach("resume activations", affectedLiveDRBDDefinitions, resumeActivations),
 		forEach("mark unreliable peers", affectedLiveDRBDDefinitions, markUnreliablePeers),
-		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
+		forEach("reconcile the tiebreaker", tiebreakerDefinitions, reconcileTiebreaker),
 		forEach("withhold votes in tied zones", affectedLiveDRBDDefinitions, withholdVotes),
 		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),
 		forEach("track the quorum setting", affectedLiveDRBDDefinitions, trackQuorumSetting),

@@ -40,6 +40,32 @@ func NeedsRevisit(w *model.World, d *model.Definition) bool {
 	return isUndecided || wasMissingTiebreaker(w, d) || len(all.Waits(w, d)) > 0
 }
 
+// tiebreakerDefinitions returns the affected definitions. When a node returns to service, it adds those without quorum,
+// so that they get their third vote before the maintenance of the next node begins.
+func tiebreakerDefinitions(tx *model.Tx) []*model.Definition {
+	out := affectedLiveDRBDDefinitions(tx)
+	if !hasNodeReturnedToService(tx) {
+		return out
+	}
+	for d := range tx.Definitions.All {
+		if d.Deleting == nil && d.Props[replica.KeyQuorum] == drbd.QuorumOff && replica.IsReplicated(d) {
+			out = append(out, d)
+		}
+	}
+	slices.SortFunc(out, byName)
+	return slices.Compact(out)
+}
+
+// hasNodeReturnedToService reports whether the transaction ends the maintenance, evacuation or eviction of a node.
+func hasNodeReturnedToService(tx *model.Tx) bool {
+	isOut := func(n *model.Node) bool { return n.Maintenance != nil || n.Evacuating || n.Evicted }
+	return slices.ContainsFunc(tx.Touched().DirectNodes, func(node string) bool {
+		before, existed := tx.Base().Nodes.Get(node)
+		now, exists := tx.Nodes.Get(node)
+		return existed && exists && isOut(before) && !isOut(now)
+	})
+}
+
 // maxDecisions limits the number of consecutive tiebreaker decisions for one definition. The longest real
 // sequence has three: one tiebreaker becomes an ordinary diskless replica, a second is removed and a third is
 // kept.
@@ -50,7 +76,7 @@ const maxDecisions = 8
 func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 	// If no node was found earlier, do not search again on every report. See NeedsRevisit for the retry.
 	hasFreedNode := len(replica.Replicas(tx.Base(), d.Name)) > len(replicas(tx, d.Name))
-	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All || hasFreedNode
+	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All || hasFreedNode || hasNodeReturnedToService(tx)
 	for range maxDecisions {
 		in := risk.TiebreakerInput(tx.World, d)
 		in.Members = excludeEarlierDeletions(tx, d, in.Members)

@@ -130,11 +130,8 @@ func TestDeletedVoterReturnsAsTiebreakerToANodeInMaintenance(t *testing.T) {
 	c.setInUse("n2", true)
 	c.settle()
 	c.setOnline("n2", false)
+	c.setMaintenance("n2", &model.Maintenance{})
 	c.do(func(tx *model.Tx) error {
-		node, _ := tx.Nodes.Get("n2")
-		next := *node
-		next.Maintenance = &model.Maintenance{}
-		tx.PutNode(&next)
 		r, _ := tx.Resources.Get("d", "n2")
 		replica.Delete(tx, r)
 		return nil
@@ -146,4 +143,25 @@ func TestDeletedVoterReturnsAsTiebreakerToANodeInMaintenance(t *testing.T) {
 	if got := c.prop(replica.KeyQuorum); got != "majority" {
 		t.Errorf("quorum is %q", got)
 	}
+}
+
+func TestEndOfMaintenanceAddsAMissingTiebreaker(t *testing.T) {
+	c := newCluster(t, 3, 2)
+	c.setMaintenance("n2", &model.Maintenance{})
+	c.addDisks("n0", "n1")
+	c.settle()
+	c.expect("n0=disk, n1=disk")
+	c.setMaintenance("n2", nil)
+	c.expect("n0=disk, n1=disk, n2=tiebreaker")
+}
+
+func (c *cluster) setMaintenance(node string, mode *model.Maintenance) {
+	c.t.Helper()
+	c.do(func(tx *model.Tx) error {
+		n, _ := tx.Nodes.Get(node)
+		next := *n
+		next.Maintenance = mode
+		tx.PutNode(&next)
+		return nil
+	})
 }

@@ -60,7 +60,7 @@ func QuorumInput(w *model.World, d *model.Definition) drbd.QuorumInput {
 
 // TiebreakerAdvice says how to get a third vote if no node is available for a tiebreaker.
 func TiebreakerAdvice(w *model.World, d *model.Definition) string {
-	if node := DepartingVoter(w, d.Name); node != "" && !w.Online(node) {
+	if node := DepartingVoter(w, d.Name); node != "" && !w.Online(node) && !IsNodeVacating(w, node) {
 		return "Start node '" + node + "', or add a node with a satellite and DRBD; either is then used automatically."
 	}
 	for r := range w.Resources.Under(d.Name) {
