@@ -28,6 +28,11 @@ func PlaceTiebreaker(
 	excluded := map[string]string{}
 	maps.Copy(excluded, veto)
 	maps.Copy(excluded, netoptions.NodesWithoutTLS(w, d, stack))
+	if d.Rollback != nil {
+		for _, r := range d.Rollback.MissingReplicas {
+			excluded[r.Node] = "the rollback creates its replica again"
+		}
+	}
 	for _, f := range []v1.AutoSelectFilter{filter, relaxed, {}} {
 		q, err := Query(w, &f, stack)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -146,6 +147,34 @@ func TestRollbackWithOfflineNode(t *testing.T) {
 		if got := remainingSnapshots(t, c, "aa"); got != "s1" {
 			t.Errorf("snapshots = %s", got)
 		}
+	})
+}
+
+// TestRollbackReturnsTheThirdDisk checks that the tiebreaker of the other two does not take the place of that disk.
+func TestRollbackReturnsTheThirdDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := clustertest.WithThreeReplicas(t, 3)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"})
+		c.Node("n3").Stop()
+		c.Node("n3").Machine.PowerLoss(0)
+		time.Sleep(time.Minute) // simulated time
+		c.Must("POST", "/v1/resource-definitions/data/snapshot-rollback/s1", nil)
+		// The old replica goes only after the node has come online.
+		c.Node("n3").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if p.After || p.Op != simhost.OpRemove {
+				return simhost.Fault{}
+			}
+			return simhost.Fault{Kind: simhost.Fail}
+		}))
+		c.Node("n3").Start(c.Logger())
+		time.Sleep(10 * time.Second)
+		c.Node("n3").Machine.SetFaults(nil)
+		time.Sleep(time.Minute) // simulated time, too short for balancing to make up for it
+		if r, ok := c.World().Resources.Get("data", "n3"); !ok || r.Diskless != model.Diskful {
+			t.Fatalf("n3 has %+v", r)
+		}
+		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 	})
 }
 
