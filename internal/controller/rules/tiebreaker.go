@@ -40,15 +40,15 @@ func NeedsRevisit(w *model.World, d *model.Definition) bool {
 	return isUndecided || wasMissingTiebreaker(w, d) || len(all.Waits(w, d)) > 0
 }
 
-// tiebreakerDefinitions returns the affected definitions. When a node returns to service, it adds those without quorum,
-// so that they get their third vote before the maintenance of the next node begins.
+// tiebreakerDefinitions returns the affected definitions. When a node returns to service, it adds those that lack a
+// tiebreaker, so that they get it before the maintenance of the next node begins.
 func tiebreakerDefinitions(tx *model.Tx) []*model.Definition {
 	out := affectedLiveDRBDDefinitions(tx)
 	if !hasNodeReturnedToService(tx) {
 		return out
 	}
 	for d := range tx.Definitions.All {
-		if d.Deleting == nil && d.Props[replica.KeyQuorum] == drbd.QuorumOff && replica.IsReplicated(d) {
+		if d.Deleting == nil && replica.IsReplicated(d) && wasMissingTiebreaker(tx.World, d) {
 			out = append(out, d)
 		}
 	}
@@ -222,7 +222,7 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 		c, ok = placement.PlaceTiebreaker(tx.World, d, stack, nil) // it covers the failure of a node
 	}
 	if !ok && !hasVoter {
-		c, ok = placeOfDepartedVoter(tx, d)
+		c, ok = placeOfDepartedVoter(tx, d, stack)
 	}
 	if !ok {
 		if hasVoter || d.Moves != nil || !needsTiebreakerAfterMigration(tx, d) {
@@ -267,10 +267,13 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 // placeOfDepartedVoter returns the place of a third vote that this transaction has removed. A deletion on an online
 // node keeps the vote even if the node takes no new replicas, as in maintenance mode. One that had to wait for its node
 // must end in the same way, or quorum would be turned off.
-func placeOfDepartedVoter(tx *model.Tx, d *model.Definition) (placement.Location, bool) {
+func placeOfDepartedVoter(tx *model.Tx, d *model.Definition, stack []v1.LayerType) (placement.Location, bool) {
 	node := replica.DepartingVoter(tx.Base(), d.Name)
-	_, remains := tx.Resources.Get(d.Name, node)
-	return placement.Location{Node: node}, !remains && tx.Online(node) && !replica.IsNodeVacating(tx.World, node)
+	if _, remains := tx.Resources.Get(d.Name, node); remains || !tx.Online(node) {
+		return placement.Location{}, false
+	}
+	_, isUnfit := placement.UnfitForTiebreaker(tx.World, d, stack)[node]
+	return placement.Location{Node: node}, !isUnfit && !replica.IsNodeVacating(tx.World, node)
 }
 
 func addNote(tx *model.Tx, code v1.Code, definition, node, reason, message string) {

@@ -145,14 +145,39 @@ func TestDeletedVoterReturnsAsTiebreakerToANodeInMaintenance(t *testing.T) {
 	}
 }
 
-func TestEndOfMaintenanceAddsAMissingTiebreaker(t *testing.T) {
+func TestDeletedVoterDoesNotReturnToANodeWithoutTLS(t *testing.T) {
 	c := newCluster(t, 3, 2)
-	c.setMaintenance("n2", &model.Maintenance{})
 	c.addDisks("n0", "n1")
 	c.settle()
+	c.setInUse("n2", true)
+	c.settle()
+	c.setOnline("n2", false)
+	c.delete("n2")
+	c.setProps(map[string]string{"DrbdOptions/Net/tls": "yes"})
+	c.settle()
+	c.do(func(tx *model.Tx) error {
+		setOnline(tx, "n2", true)
+		st, _ := tx.NodeStatus.Get("n2")
+		next := *st
+		next.TLS = &link.NodeTLSReport{Problem: "tlshd is not running"}
+		tx.SetNodeStatus(&next)
+		return nil
+	})
+	c.settle()
 	c.expect("n0=disk, n1=disk")
-	c.setMaintenance("n2", nil)
-	c.expect("n0=disk, n1=disk, n2=tiebreaker")
+}
+
+func TestEndOfMaintenanceAddsAMissingTiebreaker(t *testing.T) {
+	for _, props := range []map[string]string{nil, {replica.KeyQuorum: "majority", replica.KeyQuorumSetBy: "user"}} {
+		c := newCluster(t, 3, 2)
+		c.setProps(props)
+		c.setMaintenance("n2", &model.Maintenance{})
+		c.addDisks("n0", "n1")
+		c.settle()
+		c.expect("n0=disk, n1=disk")
+		c.setMaintenance("n2", nil)
+		c.expect("n0=disk, n1=disk, n2=tiebreaker")
+	}
 }
 
 func (c *cluster) setMaintenance(node string, mode *model.Maintenance) {

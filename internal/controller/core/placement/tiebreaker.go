@@ -25,14 +25,8 @@ func PlaceTiebreaker(
 	relaxed := filter
 	relaxed.ReplicasOnSame, relaxed.ReplicasOnDifferent, relaxed.XReplicasOnDifferentMap = nil, nil, nil
 	nodes, pools, deployed := Nodes(w), disklessPools(w), Replicas(w, d.Name)
-	excluded := map[string]string{}
+	excluded := UnfitForTiebreaker(w, d, stack)
 	maps.Copy(excluded, veto)
-	maps.Copy(excluded, netoptions.NodesWithoutTLS(w, d, stack))
-	if d.Rollback != nil {
-		for _, r := range d.Rollback.MissingReplicas {
-			excluded[r.Node] = "the rollback creates its replica again"
-		}
-	}
 	for _, f := range []v1.AutoSelectFilter{filter, relaxed, {}} {
 		q, err := Query(w, &f, stack)
 		if err != nil {
@@ -46,6 +40,18 @@ func PlaceTiebreaker(
 		}
 	}
 	return Location{}, false
+}
+
+// UnfitForTiebreaker returns the nodes that the state of a resource rules out for its tiebreaker, with the reasons.
+func UnfitForTiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) map[string]string {
+	unfit := map[string]string{}
+	maps.Copy(unfit, netoptions.NodesWithoutTLS(w, d, stack))
+	if d.Rollback != nil {
+		for _, r := range d.Rollback.MissingReplicas {
+			unfit[r.Node] = "the rollback creates its replica again"
+		}
+	}
+	return unfit
 }
 
 func disklessPools(w *model.World) []*placer.Pool {
