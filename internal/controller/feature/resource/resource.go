@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -320,7 +321,16 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 		}
 		return nil, err
 	}
+	wasAwaited, err := rollback.Release(tx, d, r.Param("node"))
+	if err != nil {
+		return nil, err
+	}
+	d, _ = tx.Definitions.Get(d.Name)
 	res, ok := tx.Resources.Get(d.Name, r.Param("node"))
+	if !ok && wasAwaited {
+		return []v1.ApiCallRc{apicall.Info(v1.Deleted, "The rollback no longer creates the "+
+			describe.ResourceName(d.Name, r.Param("node"))+".")}, nil
+	}
 	if !ok {
 		return []v1.ApiCallRc{
 			apicall.NothingToDelete(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node",

@@ -6,8 +6,8 @@
 //     them.
 //  4. The safety snapshot is deleted once the new replicas have their data.
 //
-// Replicas on offline nodes are recreated when the nodes return, unless they have been replaced by then. They do not
-// block the rest of the rollback.
+// Replicas on offline nodes are recreated when the nodes return, unless they have been replaced or deleted by then.
+// They do not block the rest of the rollback.
 //
 // Invariants: an accepted rollback takes effect, waits with a stored reason, or is recorded as failed. The
 // safety snapshot is deleted only when a replica that was created from a snapshot is complete.
@@ -358,6 +358,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 	if d.Rollback == nil || d.Deleting != nil {
 		return
 	}
+	d = forgetWithoutSource(tx, d)
 	next, rollback := *d, *d.Rollback
 	if rollback.SafetySnapshot != "" && !hasRestoredReplica(tx.World, d) {
 		recordFailure(tx, d, failureError(d, "the replicas that were being created from the snapshot were deleted").

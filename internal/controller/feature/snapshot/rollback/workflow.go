@@ -40,11 +40,7 @@ func waits(w *model.World, d *model.Definition) []operation.Wait {
 	case d.Rollback.SafetySnapshot != "":
 		wait.Missing, wait.Reason = "the new replicas", "they are being created from the snapshot and synced"
 	default:
-		var offline []string
-		for _, r := range d.Rollback.MissingReplicas {
-			offline = append(offline, r.Node)
-		}
-		wait.Missing, wait.Reason = "the replicas on "+describe.NodeNames(offline),
+		wait.Missing, wait.Reason = "the replicas on "+describe.NodeNames(awaitedNodes(d)),
 			"they are recreated when the nodes are back online"
 		wait.Correction = "Start the satellites on those nodes, or use 'node lost' for nodes that are permanently lost."
 	}
