@@ -83,6 +83,19 @@ type Rollback struct {
 	BlockedReason string `json:",omitempty"`
 }
 
+// MissingDisks returns the nodes on which a rollback has yet to create a disk again. r may be nil.
+func (r *Rollback) MissingDisks() (nodes []string) {
+	if r == nil {
+		return nil
+	}
+	for _, missing := range r.MissingReplicas {
+		if missing.Diskless == Diskful {
+			nodes = append(nodes, missing.Node)
+		}
+	}
+	return nodes
+}
+
 // Clone describes the source and the progress of a cloned resource.
 type Clone struct {
 	// Operation is the ID of the operation that creates the clone.

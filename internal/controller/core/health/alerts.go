@@ -272,7 +272,24 @@ func (f *Collector) addDeactivated(r *model.Resource) {
 	})
 }
 
+func (f *Collector) addMissingSinceRollback(d *model.Definition, nodes string) {
+	f.Add("rollback "+nodes, d.Name, func() v1.Alert {
+		return v1.Alert{
+			Kind:       v1.AlertRedundancy,
+			Severity:   v1.AlertWarning,
+			Message:    "The replica on " + nodes + " is missing since a rollback.",
+			Cause:      "it can be created only when its node is online and has removed the old one",
+			Correction: "Bring the node back online; the rollback then continues automatically.",
+			Command:    "holdfast explain resource " + d.Name,
+		}
+	})
+}
+
 func (f *Collector) addTooFew(d *model.Definition, h Health) {
+	if nodes := d.Rollback.MissingDisks(); len(nodes) > 0 {
+		f.addMissingSinceRollback(d, describe.List(nodes))
+		return
+	}
 	if r := deactivatedDisk(f.World, d); r != nil {
 		f.addDeactivated(r)
 		return

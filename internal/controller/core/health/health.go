@@ -148,6 +148,9 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		}
 	}
 	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
+	if h.Desired > 0 && d.Deleting == nil {
+		h.Desired += len(d.Rollback.MissingDisks())
+	}
 	h.Desired = max(h.Desired, requestedCount(w, d, h.Desired))
 	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
 	if stall, ok := w.ControllerStatus().Stalls[d.Name]; ok && len(h.Suspended) == 0 && w.Online(stall.Node) {

@@ -30,7 +30,7 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 	warnAboutZones(tx, d)
 	had, has := replica.EventualDiskfulCount(tx.Base(), d.Name), replica.EventualDiskfulCount(tx.World, d.Name)
 	if before, existed := tx.Base().Definitions.Get(d.Name); existed {
-		had += awaitedDisks(before) - awaitedDisks(d)
+		had += len(before.Rollback.MissingDisks()) - len(d.Rollback.MissingDisks())
 	}
 	old, group := replica.DesiredCount(tx.World, d), replica.GroupCount(tx.World, d)
 	count := old
@@ -49,19 +49,6 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 	if count != old {
 		storeDesiredCount(tx, d, count)
 	}
-}
-
-// awaitedDisks returns the number of disks that a rollback has yet to create again.
-func awaitedDisks(d *model.Definition) (n int) {
-	if d.Rollback == nil {
-		return 0
-	}
-	for _, r := range d.Rollback.MissingReplicas {
-		if r.Diskless == model.Diskful {
-			n++
-		}
-	}
-	return n
 }
 
 // RestoreCount undoes the change of the replica count that a deletion has made, if the disk is kept after all,

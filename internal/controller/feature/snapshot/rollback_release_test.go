@@ -1,11 +1,13 @@
 package snapshot_test
 
 import (
+	"bytes"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -48,6 +50,27 @@ func TestRollbackDoesNotUndoADeletion(t *testing.T) {
 		d, _ := c.World().Definitions.Get("data")
 		if count := replica.DesiredCount(c.World(), d); count != 2 {
 			t.Errorf("balancing would restore %d disks", count)
+		}
+	})
+}
+
+// TestDiskThatARollbackAwaitsIsReported uses the default group, whose place count does not apply.
+func TestDiskThatARollbackAwaitsIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Node("n1").Stop()
+		c.Node("n1").Machine.PowerLoss(0)
+		time.Sleep(time.Minute) // simulated time
+		c.Must("POST", rollbackAA+"s1", nil)
+		time.Sleep(time.Minute) // simulated time
+		d, _ := c.World().Definitions.Get("aa")
+		if h := health.Of(c.World(), d); h.State != health.StateDegraded || h.Usable != 1 || h.Desired != 2 {
+			t.Errorf("the resource is %v with %d of %d replicas", h.State, h.Usable, h.Desired)
+		}
+		if _, status := c.Call("GET", "/v1/status", nil); !bytes.Contains(status, []byte("missing since a rollback")) {
+			t.Errorf("no alert names the rollback: %s", status)
 		}
 	})
 }
