@@ -25,7 +25,7 @@ func Release(tx *model.Tx, d *model.Definition, node string) (wasAwaited bool, e
 	if _, exists := tx.Resources.Get(d.Name, node); d.Deleting != nil && (exists || wasAwaited) {
 		return false, apierror.New(v1.FailInUse, "The %s cannot be deleted now.", describe.ResourceName(d.Name, node)).
 			Because("a rollback is replacing the replicas, and may need the snapshots on that node").
-			Fix("Repeat the command when the new replicas exist; 'explain resource %s' shows what they are waiting for.",
+			Fix("Repeat the command when the new replicas exist; 'explain resource %s' shows what they wait for.",
 				d.Name).
 			Ref("RscDfn", d.Name).Ref("Node", node)
 	}
