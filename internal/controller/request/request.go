@@ -12,6 +12,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -136,7 +137,7 @@ func (s *Service) commit(ctx context.Context, r *route.Request, write route.Writ
 		return append(rcs, more...), err
 	}
 	if r.Route.ChangesFiles {
-		rcs = append(rcs, s.Settings.AwaitFile(limited, out, settings.FilePath(r))...)
+		rcs = append(rcs, s.Settings.AwaitFile(limited, out, cmp.Or(applied.AwaitFile, settings.FilePath(r)))...)
 	}
 	rcs = append(rcs, awaitNodes(out)...)
 	if err := s.checkOpened(r, out); err != nil {

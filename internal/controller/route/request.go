@@ -79,6 +79,8 @@ type Request struct {
 	// AwaitReplicas lists replicas, by resource definition and node, to wait for although the request did not
 	// change them, because the requested operation is already in progress.
 	AwaitReplicas [][2]string
+	// AwaitFile is the external file that a route with ChangesFiles has changed, if its path does not name it.
+	AwaitFile string
 	// AwaitDevice is the replica, by resource definition and node, that must be usable even if it already existed.
 	AwaitDevice [2]string
 	// Operation is the ID of the operation that the request has started. The response waits until it has ended

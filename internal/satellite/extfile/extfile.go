@@ -21,6 +21,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
 // recordFile is the file in the state directory that records the installed files.
@@ -75,7 +76,7 @@ func (p *Installer) Install(ctx context.Context, req link.FilesRequest) (link.Fi
 	for _, f := range req.Files {
 		state, err := p.inspect(ctx, f)
 		if err == nil && !req.CheckOnly && !state.ContentMatches {
-			err = p.write(ctx, f, &state, records)
+			err = p.write(ctx, req, f, &state, records)
 		}
 		if err != nil {
 			state.Problem = err.Error()
@@ -125,7 +126,8 @@ func (p *Installer) readActual(
 }
 
 func (p *Installer) write(
-	ctx context.Context, f link.ExternalFile, state *link.FileState, records map[string]fileRecord,
+	ctx context.Context, req link.FilesRequest, f link.ExternalFile, state *link.FileState,
+	records map[string]fileRecord,
 ) error {
 	hashes := []string{hash(f.Content)}
 	if state.ActualPath != "" {
@@ -133,7 +135,7 @@ func (p *Installer) write(
 		if err != nil {
 			return fmt.Errorf("cannot read %s: %w", state.ActualPath, err)
 		}
-		if !records[f.Path].matches(content) {
+		if !records[f.Path].matches(content) && !isFormerTarget(req, f.Path, content) {
 			return fmt.Errorf("%s already exists with different content that Holdfast did not write; "+
 				"move it away to install the cluster's file", state.ActualPath)
 		}
@@ -157,6 +159,12 @@ func (p *Installer) write(
 	}
 	state.ActualPath, state.ContentMatches = target, true
 	return nil
+}
+
+// isFormerTarget reports whether Holdfast wrote a file for a gateway target that has since been reverted to an external
+// file. A node has no record of it if that was edited before the node learned of the revert.
+func isFormerTarget(req link.FilesRequest, file string, content []byte) bool {
+	return gatewayconf.IsUnmodified(string(content)) && !slices.Contains(req.TransferredPaths, file)
 }
 
 // removeUnrequested removes the files that were installed earlier and are no longer requested.

@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"maps"
 	"net/http"
@@ -12,9 +13,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
@@ -205,6 +210,51 @@ func TestStopRightAfterStart(t *testing.T) {
 				}
 				time.Sleep(100 * time.Millisecond) // simulated time
 			}
+		}
+	})
+}
+
+// TestRevertedFileIsEditedWhileANodeIsAway checks a node that never sees the external file with the target's content.
+func TestRevertedFileIsEditedWhileANodeIsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		const file = gatewayconf.Dir + "linstor-gateway-iscsi-disk1.toml"
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
+		c.Node(node).Stop()
+		time.Sleep(10 * time.Second) // simulated time
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+		stored, _ := c.World().File(file)
+		edited := string(stored.Content) + "# edited\n"
+		c.Must("PUT", "/v1/files/"+url.PathEscape(file),
+			v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(edited))})
+		c.Node(node).Start(c.Logger())
+		time.Sleep(time.Minute) // simulated time
+		if got, err := c.Node(node).Machine.ReadFile(t.Context(), file); err != nil || string(got) != edited {
+			t.Errorf("the node has %q, %v", got, err)
+		}
+	})
+}
+
+// withoutFiles is a satellite that gets no instructions for its external files.
+type withoutFiles struct{ link.Peer }
+
+func (p withoutFiles) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
+	set.Files = nil
+	return p.Peer.Apply(ctx, set)
+}
+
+func TestRevertWaitsForTheNodesToTakeOverTheFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		base := clustertest.New(t)
+		base.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return withoutFiles{p} }
+		c := startGatewayCluster(t, base)
+		defer c.Close()
+		c.mustCallGateway("POST", "iscsi", diskBody)
+		started := time.Now()
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+		if waited := time.Since(started); waited < 10*time.Second { // simulated time
+			t.Errorf("the response came after %s", waited)
 		}
 	})
 }

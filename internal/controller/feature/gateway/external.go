@@ -77,5 +77,6 @@ func (p protocol) revert(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error)
 	if err := gatewayconf.Revert(tx, t); err != nil {
 		return nil, err
 	}
+	r.AwaitFile = gatewayconf.Path(t)
 	return []v1.ApiCallRc{apicall.Modified(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }
