@@ -13,9 +13,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// sendARPPattern matches the tool from the package resource-agents that sends gratuitous ARP packets.
-const sendARPPattern = "/usr/lib*/heartbeat/send_arp"
-
 // Handles reports whether this package replaces the agent on this host.
 func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
 	if a == nil || a.Vendor != "heartbeat" || a.Type != "IPaddr2" {
@@ -47,13 +44,7 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) error
 		dev)); err != nil {
 		return err
 	}
-	tool, err := h.Glob(ctx, sendARPPattern)
-	if err != nil || len(tool) == 0 {
-		return err
-	}
-	// A host that misses the announcement sends a new ARP request when it gets no response.
-	_, err = h.Run(ctx, hostio.Command(tool[0], "-i", "50", "-r", "3", dev, ip, "auto", "not_used", "not_used"))
-	return err
+	return announce(ctx, h, dev, ip)
 }
 
 // Stop removes the address.
