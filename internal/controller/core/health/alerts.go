@@ -278,8 +278,8 @@ func (f *Collector) addMissingSinceRollback(d *model.Definition, nodes string) {
 			Kind:       v1.AlertRedundancy,
 			Severity:   v1.AlertWarning,
 			Message:    "The replica on " + nodes + " is missing since a rollback.",
-			Cause:      "it can be created only when its node is online and has removed the old one",
-			Correction: "Bring the node back online; the rollback then continues automatically.",
+			Cause:      "it can be created only when its node is online, has removed the old one and has enough space",
+			Correction: "See what the rollback is waiting for. It continues automatically once that is fixed.",
 			Command:    "holdfast explain resource " + d.Name,
 		}
 	})
