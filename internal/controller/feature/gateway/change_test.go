@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -214,47 +215,65 @@ func TestStopRightAfterStart(t *testing.T) {
 	})
 }
 
-// TestRevertedFileIsEditedWhileANodeIsAway checks a node that never sees the external file with the target's content.
-func TestRevertedFileIsEditedWhileANodeIsAway(t *testing.T) {
+const diskFile = gatewayconf.Dir + "linstor-gateway-iscsi-disk1.toml"
+
+// withoutFiles is a satellite that gets no instructions for its external files while isActive is set.
+type withoutFiles struct {
+	link.Peer
+	isActive *atomic.Bool
+}
+
+func (p withoutFiles) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
+	if p.isActive.Load() {
+		set.Files = nil
+	}
+	return p.Peer.Apply(ctx, set)
+}
+
+// TestNodeMissesARevert checks that the revert does not report success, and that a node that never sees the external
+// file with the target's content still installs an edited version.
+func TestNodeMissesARevert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newGatewayCluster(t)
+		base := clustertest.New(t)
+		var missesFiles atomic.Bool
+		base.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return withoutFiles{p, &missesFiles} }
+		c := startGatewayCluster(t, base)
 		defer c.Close()
-		const file = gatewayconf.Dir + "linstor-gateway-iscsi-disk1.toml"
 		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
+		missesFiles.Store(true)
+		status, _, text := c.callGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+		if status < http.StatusBadRequest || !strings.Contains(text, "has not taken over the file") {
+			t.Errorf("the revert returned %d: %s", status, text)
+		}
 		c.Node(node).Stop()
 		time.Sleep(10 * time.Second) // simulated time
-		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
-		stored, _ := c.World().File(file)
+		missesFiles.Store(false)
+		stored, _ := c.World().File(diskFile)
 		edited := string(stored.Content) + "# edited\n"
-		c.Must("PUT", "/v1/files/"+url.PathEscape(file),
+		c.Must("PUT", "/v1/files/"+url.PathEscape(diskFile),
 			v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(edited))})
 		c.Node(node).Start(c.Logger())
 		time.Sleep(time.Minute) // simulated time
-		if got, err := c.Node(node).Machine.ReadFile(t.Context(), file); err != nil || string(got) != edited {
+		if got, err := c.Node(node).Machine.ReadFile(t.Context(), diskFile); err != nil || string(got) != edited {
 			t.Errorf("the node has %q, %v", got, err)
 		}
 	})
 }
 
-// withoutFiles is a satellite that gets no instructions for its external files.
-type withoutFiles struct{ link.Peer }
-
-func (p withoutFiles) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
-	set.Files = nil
-	return p.Peer.Apply(ctx, set)
-}
-
-func TestRevertWaitsForTheNodesToTakeOverTheFile(t *testing.T) {
+// TestRevertNeedsAllNodes guards against a node that keeps the target's file after the external file is deleted.
+func TestRevertNeedsAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		base := clustertest.New(t)
-		base.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return withoutFiles{p} }
-		c := startGatewayCluster(t, base)
+		c := newGatewayCluster(t)
 		defer c.Close()
-		c.mustCallGateway("POST", "iscsi", diskBody)
-		started := time.Now()
-		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
-		if waited := time.Since(started); waited < 10*time.Second { // simulated time
-			t.Errorf("the response came after %s", waited)
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
+		c.Node(node).Stop()
+		time.Sleep(10 * time.Second) // simulated time
+		status, _, text := c.callGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+		if _, reverted := c.World().File(diskFile); reverted || !strings.Contains(text, "'"+node+"' is offline") {
+			t.Errorf("the revert returned %d: %s", status, text)
 		}
+		c.Node(node).Start(c.Logger())
+		time.Sleep(time.Minute) // simulated time
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
 	})
 }

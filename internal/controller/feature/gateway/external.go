@@ -5,6 +5,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -73,6 +74,14 @@ func (p protocol) revert(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error)
 	if t.Deleting != nil || slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return !v.Ready }) {
 		return nil, apierror.New(v1.FailInUse, "Cannot revert the %s now.", DisplayName(p.kind, t.ID)).
 			Because("its volumes are being created or deleted").Fix("Repeat the command when that has finished.")
+	}
+	// Only the deletion of a target removes its file from a node that has never seen it as an external file.
+	for _, m := range replica.Replicas(tx.World, t.Definition) {
+		if !tx.Online(m.Node) {
+			return nil, apierror.New(v1.FailNotConnected, "Cannot revert the %s now.", DisplayName(p.kind, t.ID)).
+				Because("node '%s' is offline, so it cannot take over the file", m.Node).
+				Fix("Bring the node back online, or use 'node lost' if it is permanently lost.")
+		}
 	}
 	if err := gatewayconf.Revert(tx, t); err != nil {
 		return nil, err

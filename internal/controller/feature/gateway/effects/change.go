@@ -215,13 +215,20 @@ func targetWaitContext(
 	return ctx, cancel, nil
 }
 
-// firstError returns the first error among the entries of a response.
+// firstError returns the first error among the entries of a response. An external file that is missing on a node
+// counts as one, because the responses of the gateway API cannot carry warnings.
 func firstError(rcs []v1.ApiCallRc) error {
 	for _, rc := range rcs {
 		if rc.RetCode.IsError() {
 			f := apierror.New(rc.RetCode, "%s", rc.Message)
 			f.Cause, f.Correction = rc.Cause, rc.Correction
 			return f
+		}
+		if rc.ObjRefs["ExtFile"] != "" && rc.RetCode.IsWarning() {
+			return apierror.New(v1.FailInvalidExternalFile,
+				"The target was reverted, but node '%s' has not taken over the file '%s'.",
+				rc.ObjRefs["Node"], rc.ObjRefs["ExtFile"]).Because("%s", rc.Cause).
+				Fix("The satellite retries automatically; see 'status'. Keep the file until all nodes have it.")
 		}
 	}
 	return nil
