@@ -73,6 +73,7 @@ func withFileReport(w *model.World, node string, rep wire.Report) *model.NodeSta
 	if r := rep.Services; r != nil {
 		next.Services, next.LocalServices, next.Stopping = r.Services, r.LocalServices, r.Stopping
 		next.TargetProblems, next.TargetFingerprints, next.Outdated = r.Problems, r.Fingerprints, r.Outdated
+		next.InvalidFiles, next.TargetFiles = r.InvalidFiles, r.TargetFiles
 	}
 	if r := rep.Files; r != nil {
 		next.FilesFingerprint, next.FileProblems = r.Fingerprint, map[string]string{}

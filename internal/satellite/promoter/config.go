@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
@@ -55,6 +56,8 @@ type configLoader struct {
 type parsedFile struct {
 	text []byte
 	file snippet.File
+	// isInvalid is set if text cannot be parsed. file is then the previous configuration.
+	isInvalid bool
 }
 
 // seed initializes the cache with the recorded configuration of started services. That configuration is used
@@ -99,11 +102,30 @@ func (l *configLoader) services(ctx context.Context) (map[string]reactor.Service
 	return out, nil
 }
 
-// ConfiguredResources returns the sorted names of the resources that have services configured on this node.
-func ConfiguredResources(ctx context.Context, h hostio.Host) ([]string, error) {
-	f := configLoader{host: h, log: slog.New(slog.DiscardHandler)}
-	services, err := f.services(ctx)
-	return slices.Sorted(maps.Keys(services)), err
+// Configuration summarizes the configuration files of a node. Its lists are sorted.
+type Configuration struct {
+	// Resources are the names of the resources that have services.
+	Resources []string
+	// InvalidFiles are the paths of the files that cannot be parsed.
+	InvalidFiles []string
+	// TargetFiles are the paths of the unmodified files that Holdfast has written for gateway targets.
+	TargetFiles []string
+}
+
+// ReadConfiguration reads the configuration files of a node.
+func ReadConfiguration(ctx context.Context, h hostio.Host) (Configuration, error) {
+	l := configLoader{host: h, log: slog.New(slog.DiscardHandler)}
+	services, err := l.services(ctx)
+	out := Configuration{Resources: slices.Sorted(maps.Keys(services))}
+	for _, name := range slices.Sorted(maps.Keys(l.cache)) {
+		if l.cache[name].isInvalid {
+			out.InvalidFiles = append(out.InvalidFiles, name)
+		}
+		if gatewayconf.IsTargetPath(name) && gatewayconf.IsUnmodified(string(l.cache[name].text)) {
+			out.TargetFiles = append(out.TargetFiles, name)
+		}
+	}
+	return out, err
 }
 
 // exporters returns the prometheus sections of the most recently read files.
@@ -154,7 +176,7 @@ func (l *configLoader) read(ctx context.Context, name string) (parsedFile, error
 	}
 	if err != nil {
 		l.log.Error("invalid service configuration; the previous configuration stays in effect", "err", err)
-		p.file = old.file
+		p.file, p.isInvalid = old.file, true
 	}
 	return p, nil
 }

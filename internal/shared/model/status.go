@@ -50,9 +50,9 @@ type NodeStatus struct {
 type NodeFiles struct {
 	// Services lists the resources for which the node has a promoter configuration.
 	Services []string
-	// Stopping, Outdated and LocalServices are those of link.ServicesResponse.
-	Stopping, Outdated []string
-	LocalServices      map[string]string
+	// These fields are those of link.ServicesResponse.
+	Stopping, Outdated, InvalidFiles, TargetFiles []string
+	LocalServices                                 map[string]string
 	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
 	// file or external file. FileProblems may also have the key AllFiles.
 	TargetProblems, FileProblems map[string]string

@@ -4,7 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -12,7 +14,50 @@ import (
 )
 
 func alerts() health.Checks {
-	return health.Checks{Cluster: checkServices}
+	return health.Checks{Cluster: func(f *health.Collector) {
+		checkServices(f)
+		for st := range f.World.NodeStatus.All {
+			if f.World.Online(st.Node) {
+				checkInvalidFiles(f, st)
+				checkLeftoverFiles(f, st)
+			}
+		}
+	}}
+}
+
+// checkInvalidFiles reports the promoter files that a node cannot parse.
+func checkInvalidFiles(f *health.Collector, st *model.NodeStatus) {
+	for _, path := range st.InvalidFiles {
+		f.Add("invalid file "+st.Node+" "+path, "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertWarning, Node: st.Node,
+				Message: "The service configuration " + path + " on node " + st.Node + " is invalid.",
+				Cause:   "the node uses the previous version for now, and may not start the service after a restart",
+				Correction: "Correct the file, with 'holdfast file modify' if it is an external file. " +
+					"'journalctl -u holdfast-satellite' on that node shows the mistake."}
+		})
+	}
+}
+
+// checkLeftoverFiles reports the target files that the cluster no longer accounts for, as after a missed revert or a
+// restored database. They are not removed, because clients may depend on the target.
+func checkLeftoverFiles(f *health.Collector, st *model.NodeStatus) {
+	if len(st.TargetFiles) == 0 {
+		return
+	}
+	known := desired.Files(f.World, st.Node)
+	for _, path := range st.TargetFiles {
+		isExternal := slices.ContainsFunc(known.Files, func(e link.ExternalFile) bool { return e.Path == path })
+		if isExternal || slices.Contains(known.TransferredPaths, path) {
+			continue
+		}
+		f.Add("leftover file "+st.Node+" "+path, "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertWarning, Node: st.Node,
+				Message: "Node " + st.Node + " can serve a gateway target that the cluster does not manage.",
+				Cause:   "it has the file " + path + ", which belongs to no target and is not a deployed external file",
+				Correction: "To stop the target, delete that file on the node; the data stays. To keep the target, " +
+					"store the file with 'holdfast file modify' and deploy it with 'holdfast file deploy'."}
+		})
+	}
 }
 
 // checkServices reports the gateway targets and promoter services that are not running on any node.

@@ -230,24 +230,70 @@ func (p withoutFiles) Apply(ctx context.Context, set wire.Set) (wire.SetResponse
 	return p.Peer.Apply(ctx, set)
 }
 
-// TestNodeMissesARevert checks that the revert does not report success, and that a node that never sees the external
-// file with the target's content still installs an edited version.
-func TestNodeMissesARevert(t *testing.T) {
+// missRevert reverts a target without the nodes taking over its file, and stops the node that it returns.
+func missRevert(t *testing.T) (c *gatewayCluster, node string) {
+	t.Helper()
+	base := clustertest.New(t)
+	var missesFiles atomic.Bool
+	base.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return withoutFiles{p, &missesFiles} }
+	c = startGatewayCluster(t, base)
+	node = c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
+	missesFiles.Store(true)
+	status, _, text := c.callGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+	if status < http.StatusBadRequest || !strings.Contains(text, "has not taken over the file") {
+		t.Errorf("the revert returned %d: %s", status, text)
+	}
+	c.Node(node).Stop()
+	time.Sleep(10 * time.Second) // simulated time
+	missesFiles.Store(false)
+	return c, node
+}
+
+// expectAlert checks, after the nodes have had time to report, whether the cluster's status contains a text.
+func (c *gatewayCluster) expectAlert(text string, want bool) {
+	c.t.Helper()
+	time.Sleep(2 * time.Minute) // simulated time
+	if _, status := c.Call("GET", "/v1/status", nil); strings.Contains(string(status), text) != want {
+		c.t.Errorf("want %q: %v; the status is %s", text, want, status)
+	}
+}
+
+func TestLeftoverTargetFileRaisesAnAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		base := clustertest.New(t)
-		var missesFiles atomic.Bool
-		base.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return withoutFiles{p, &missesFiles} }
-		c := startGatewayCluster(t, base)
+		c, node := missRevert(t)
 		defer c.Close()
-		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
-		missesFiles.Store(true)
-		status, _, text := c.callGateway("POST", "iscsi/"+diskTarget+"/revert", "")
-		if status < http.StatusBadRequest || !strings.Contains(text, "has not taken over the file") {
-			t.Errorf("the revert returned %d: %s", status, text)
+		c.Must("DELETE", "/v1/files/"+url.PathEscape(diskFile), nil)
+		c.Node(node).Start(c.Logger())
+		c.expectAlert("Node "+node+" can serve a gateway target", true)
+		if err := c.Node(node).Machine.Remove(t.Context(), diskFile); err != nil {
+			t.Fatal(err)
 		}
-		c.Node(node).Stop()
-		time.Sleep(10 * time.Second) // simulated time
-		missesFiles.Store(false)
+		c.expectAlert("Node "+node+" can serve a gateway target", false)
+	})
+}
+
+func TestInvalidServiceFileRaisesAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		c.mustCallGateway("POST", "iscsi", diskBody)
+		c.expectAlert(diskFile, false)
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+		c.expectAlert(diskFile, false)
+		stored, _ := c.World().File(diskFile)
+		for _, content := range []string{"garbage [[", string(stored.Content)} {
+			c.Must("PUT", "/v1/files/"+url.PathEscape(diskFile),
+				v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(content))})
+			c.expectAlert(diskFile, content != string(stored.Content))
+		}
+	})
+}
+
+// TestEditAfterAMissedRevert checks a node that never sees the external file with the target's content.
+func TestEditAfterAMissedRevert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, node := missRevert(t)
+		defer c.Close()
 		stored, _ := c.World().File(diskFile)
 		edited := string(stored.Content) + "# edited\n"
 		c.Must("PUT", "/v1/files/"+url.PathEscape(diskFile),

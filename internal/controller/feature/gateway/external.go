@@ -80,7 +80,7 @@ func (p protocol) revert(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error)
 		if !tx.Online(m.Node) {
 			return nil, apierror.New(v1.FailNotConnected, "Cannot revert the %s now.", DisplayName(p.kind, t.ID)).
 				Because("node '%s' is offline, so it cannot take over the file", m.Node).
-				Fix("Bring the node back online, or use 'node lost' if it is permanently lost.")
+				Fix("Bring the node back online, with 'node restore' if it was evicted, or remove it with 'node lost'.")
 		}
 	}
 	if err := gatewayconf.Revert(tx, t); err != nil {

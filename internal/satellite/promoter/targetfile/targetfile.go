@@ -77,8 +77,8 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 	for name, c := range req.Checks {
 		out.Findings[name] = p.check(ctx, c)
 	}
-	var err error
-	out.Services, err = promoter.ConfiguredResources(ctx, p.host)
+	config, err := promoter.ReadConfiguration(ctx, p.host)
+	out.Services, out.InvalidFiles, out.TargetFiles = config.Resources, config.InvalidFiles, config.TargetFiles
 	recordProblem(promoter.MainFile, err)
 	return out
 }
