@@ -316,9 +316,9 @@ func (s *simulation) logReplicas() {
 		}
 		s.journal.logf("at the end: %s, props %v, volumes %+v", d.Name, d.Props, d.Volumes)
 		for r := range w.Resources.Under(d.Name) {
-			s.journal.logf("at the end: %s on %s: diskless %q, toggle %q, inactive %v, deleting %v, %+v, "+
-				"props %v, volumes %+v",
-				r.Definition, r.Node, r.Diskless, r.Toggle, r.Inactive, r.Deleting != nil, r.DRBD, r.Props, r.Volumes)
+			s.journal.logf("at the end: %s on %s: diskless %q, toggle %q, inactive %v, ran alone %v, "+
+				"deleting %v, %+v, props %v, volumes %+v", r.Definition, r.Node, r.Diskless, r.Toggle, r.Inactive,
+				r.RanAlone, r.Deleting != nil, r.DRBD, r.Props, r.Volumes)
 			if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok {
 				s.journal.logf("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v",
 					r.Definition, r.Node, st.Progress, st.Activity, st.Problem, st.Volumes, st.DRBD)

@@ -115,7 +115,7 @@ func disksInDoubt(tx *model.Tx, disks []*model.Resource, only *model.Resource) (
 // mayBeBehind reports whether there is reason to doubt that an active disk has received the latest writes.
 func mayBeBehind(tx *model.Tx, d *model.Definition, disk *model.Resource) bool {
 	if st, isKnown := tx.ResourceStatus.Get(d.Name, disk.Node); isKnown && tx.Online(disk.Node) {
-		return st.DRBD != nil && !replica.ReportsQuorum(st)
+		return st.DRBD != nil && replica.MayHaveMissedWrites(tx.World, disk)
 	}
 	// DRBD may be running although the satellite is not.
 	return !awaitsFirstReports(tx, d) && replica.IsUnreachable(tx.World, disk)

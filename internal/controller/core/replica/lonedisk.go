@@ -179,14 +179,15 @@ func isMinorityLeft(w *model.World, definition string) bool {
 		slices.ContainsFunc(Replicas(w, definition), isOffline) && !hasQuorateDisk(w, definition, "")
 }
 
-// IsIncomplete reports whether the disk of r is detached after a failure, or was last reported as Inconsistent.
+// IsIncomplete reports whether the disk of r is detached after a failure, or was last reported as Inconsistent for a
+// volume that HasContent.
 func IsIncomplete(w *model.World, r *model.Resource) bool {
 	if prop.IsTrue(r.Props[KeySkipDisk]) {
 		return true
 	}
 	st, isKnown := w.ResourceStatus.Get(r.Definition, r.Node)
 	return isKnown && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
-		return v.DiskState == drbd.DiskInconsistent
+		return v.DiskState == drbd.DiskInconsistent && HasContent(w, r.Definition, v.Number)
 	})
 }
 
