@@ -65,8 +65,8 @@ type ServicesResponse struct {
 	Stopping []string `json:"stopping,omitempty"`
 	// Services is the sorted list of the resources for which the node has a promoter configuration.
 	Services []string `json:"services,omitempty"`
-	// InvalidFiles lists the paths of the promoter files that cannot be parsed. The cause may quote a password, so it
-	// is not sent.
+	// InvalidFiles lists the paths of the promoter files that cannot be read or parsed. The cause may quote a
+	// password, so it is not sent.
 	InvalidFiles []string `json:"invalid_files,omitempty"`
 	// TargetFiles lists the paths of the unmodified files that Holdfast has written for targets, requested or not.
 	TargetFiles []string `json:"target_files,omitempty"`

@@ -56,7 +56,7 @@ type configLoader struct {
 type parsedFile struct {
 	text []byte
 	file snippet.File
-	// isInvalid is set if text cannot be parsed. file is then the previous configuration.
+	// isInvalid is set if the file cannot be read or parsed. file is then the previous configuration.
 	isInvalid bool
 }
 
@@ -87,7 +87,7 @@ func (l *configLoader) services(ctx context.Context) (map[string]reactor.Service
 	for _, name := range names {
 		if cache[name], err = l.read(ctx, name); err != nil {
 			l.log.Warn("cannot read a service configuration file; keeping its previous content", "err", err)
-			cache[name] = l.cache[name]
+			cache[name] = parsedFile{file: l.cache[name].file, isInvalid: true}
 		}
 	}
 	l.cache = cache
@@ -106,7 +106,7 @@ func (l *configLoader) services(ctx context.Context) (map[string]reactor.Service
 type Configuration struct {
 	// Resources are the names of the resources that have services.
 	Resources []string
-	// InvalidFiles are the paths of the files that cannot be parsed.
+	// InvalidFiles are the paths of the files that cannot be read or parsed.
 	InvalidFiles []string
 	// TargetFiles are the paths of the unmodified files that Holdfast has written for gateway targets.
 	TargetFiles []string

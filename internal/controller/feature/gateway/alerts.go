@@ -25,15 +25,15 @@ func alerts() health.Checks {
 	}}
 }
 
-// checkInvalidFiles reports the promoter files that a node cannot parse.
+// checkInvalidFiles reports the promoter files that a node cannot read or parse.
 func checkInvalidFiles(f *health.Collector, st *model.NodeStatus) {
 	for _, path := range st.InvalidFiles {
 		f.Add("invalid file "+st.Node+" "+path, "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertWarning, Node: st.Node,
-				Message: "The service configuration " + path + " on node " + st.Node + " is invalid.",
-				Cause:   "the node uses the previous version for now, and may not start the service after a restart",
+				Message: "The service configuration " + path + " on node " + st.Node + " is unreadable or invalid.",
+				Cause:   "the node keeps any earlier version for now, and may not start the service after a restart",
 				Correction: "Correct the file, with 'holdfast file modify' if it is an external file. " +
-					"'journalctl -u holdfast-satellite' on that node shows the mistake."}
+					"'journalctl -u holdfast-satellite' on that node shows the error."}
 		})
 	}
 }

@@ -289,6 +289,24 @@ func TestInvalidServiceFileRaisesAnAlert(t *testing.T) {
 	})
 }
 
+func TestUnreadableServiceFileRaisesAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/revert", "")
+		c.Node(node).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if p.Path == diskFile {
+				return simhost.Fault{Kind: simhost.Fail}
+			}
+			return simhost.Fault{}
+		}))
+		c.expectAlert(diskFile+" on node "+node, true)
+		c.Node(node).Machine.SetFaults(simhost.NoFaults{})
+		c.expectAlert(diskFile, false)
+	})
+}
+
 // TestEditAfterAMissedRevert checks a node that never sees the external file with the target's content.
 func TestEditAfterAMissedRevert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
