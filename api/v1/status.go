@@ -116,8 +116,8 @@ const (
 	// AlertBackup means that a backup, a restore test or an automatic snapshot has failed, or that a backup
 	// is damaged.
 	AlertBackup = "backup"
-	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated, or
-	// that a copy is waiting for an offline node.
+	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated,
+	// that a copy is waiting for an offline node, or that a new volume cannot be added.
 	AlertOperation = "operation"
 	// AlertScrub means that a scrub has found different data, or has repaired a replica.
 	AlertScrub = "scrub"

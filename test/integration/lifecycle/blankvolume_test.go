@@ -3,7 +3,10 @@ package lifecycle_test
 import (
 	"context"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -27,17 +30,13 @@ func stallNewVolume(t *testing.T, c *clustertest.Cluster) (slow string) {
 	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 		return hookedHost{h.(*simhost.Process), func(ctx context.Context, cmd hostio.Cmd) {
 			if slices.Contains(cmd.Argv, "create-md") {
-				select {
-				case <-ctx.Done():
-				case <-time.After(time.Minute):
-				}
+				sleepUnlessCanceled(ctx, time.Minute)
 			}
 		}}
 	}
 	c.Reboot(slow)
 	time.Sleep(time.Minute) // simulated time
-	c.Must("POST", dataPath+"/volume-definitions?wait=false",
-		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+	addVolumeWithoutWaiting(c)
 	time.Sleep(time.Second) // simulated time
 	if got := c.Node("n1").DRBD.Inspect("data", 1).Disk; got != drbd.DiskInconsistent {
 		t.Fatalf("the new volume is %q on n1", got)
@@ -74,4 +73,96 @@ func TestDiskWithABlankVolumeCanBeTheNewest(t *testing.T) {
 		setActive(c, "activate", "n1")
 		c.ExpectReads("new", "n1", slow)
 	})
+}
+
+// stallInitialization adds a volume to an idle resource. n1 takes ten seconds to declare it UpToDate.
+func stallInitialization(c *clustertest.Cluster) {
+	reached := make(chan struct{})
+	announce := sync.OnceFunc(func() { close(reached) })
+	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+		return hookedHost{h.(*simhost.Process), func(ctx context.Context, cmd hostio.Cmd) {
+			if slices.Contains(cmd.Argv, "new-current-uuid") {
+				announce()
+				sleepUnlessCanceled(ctx, 10*time.Second)
+			}
+		}}
+	}
+	c.Reboot("n1")
+	c.WrapHost = nil
+	time.Sleep(time.Minute) // simulated time
+	addVolumeWithoutWaiting(c)
+	<-reached
+}
+
+func addVolumeWithoutWaiting(c *clustertest.Cluster) {
+	c.Must("POST", dataPath+"/volume-definitions?wait=false",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+}
+
+func sleepUnlessCanceled(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// expectNewVolumeWorks writes to the added volume on n2, and checks that the data reaches n1.
+func expectNewVolumeWorks(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	if err := c.Node("n2").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "added"); err != nil {
+		t.Fatal(err)
+	}
+	if got := c.Node("n1").DRBD.Inspect("data", 1).Data; got != "added" {
+		t.Errorf("the new volume has %q on n1", got)
+	}
+}
+
+func TestInitializingDiskIsNotDeactivated(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		stallInitialization(c)
+		c.ExpectActionableError("POST", dataPath+"/resources/n1/deactivate", nil, "initializing volume 1")
+		time.Sleep(time.Minute) // simulated time
+		expectNewVolumeWorks(t, c)
+		setActive(c, "deactivate", "n1")
+		c.WriteData("n2", "new")
+	})
+}
+
+// TestAbsentSourceDoesNotBlockTheOtherVolumes guards against nodes that add a volume again and again although no node
+// can initialize it.
+func TestAbsentSourceDoesNotBlockTheOtherVolumes(t *testing.T) {
+	for name, tt := range map[string]struct{ method, leave, advice, comeBack string }{
+		"deactivated": {"POST", dataPath + "/resources/n1/deactivate", "resource activate n1 data",
+			dataPath + "/resources/n1/activate"},
+		"evicted": {"PUT", "/v1/nodes/n1/evict", "node restore n1", "/v1/nodes/n1/restore"},
+		"deleted": {"DELETE", dataPath + "/resources/n1", "Start node 'n1'", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.WithDRBD(t, 3)
+				defer c.Close()
+				placeOnFirstNodes(c, "three")
+				stallInitialization(c)
+				c.PowerOff("n1")
+				time.Sleep(10 * time.Second) // simulated time
+				c.Must(tt.method, tt.leave, nil)
+				time.Sleep(time.Minute) // simulated time
+				c.WriteData("n2", "new")
+				if a, _ := c.AlertAbout("Volume 1 cannot be added"); !strings.Contains(a.Correction, tt.advice) {
+					t.Errorf("the alert is %+v, want the advice %q", a, tt.advice)
+				}
+				powerOn(c, "n1")
+				if tt.comeBack == "" {
+					c.Must("POST", dataPath+"/resources/n1/make-available", map[string]any{"diskful": true})
+				} else {
+					c.WriteData("n2", "new")
+					c.Must(tt.method, tt.comeBack, nil)
+				}
+				time.Sleep(5 * time.Minute) // simulated time
+				c.ExpectReads("new", "n1", "n2")
+				expectNewVolumeWorks(t, c)
+				c.ExpectAlerts()
+			})
+		})
+	}
 }

@@ -88,12 +88,12 @@ func AwaitedDisk(w *model.World, definition string) *model.Resource {
 	return nil
 }
 
-// AdviceToResume returns the next step that brings an AwaitedDisk back.
-func AdviceToResume(w *model.World, lone *model.Resource) string {
-	if b := ActivationBlocker(w, lone); b != nil {
+// AdviceToResume returns the next step that brings an inactive or offline disk back.
+func AdviceToResume(w *model.World, r *model.Resource) string {
+	if b := ActivationBlocker(w, r); b != nil {
 		return b.Correction
 	}
-	return adviceToRun(w, lone)
+	return adviceToRun(w, r)
 }
 
 // DecideQuorum is drbd.DecideQuorum, except that quorum is on if an active disk would otherwise be usable before it has

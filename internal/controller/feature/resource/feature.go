@@ -11,6 +11,7 @@ package resource
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/connection"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
@@ -31,5 +32,6 @@ func Feature() feature.Feature {
 			connection.Routes(), []route.Route{eventRoute()}),
 		Workflows: []operation.Workflow{lifecycle.Joining(), lifecycle.Toggling(), lifecycle.InitialSync(),
 			lifecycle.Resizing(), lifecycle.Formatting(), lifecycle.Handover()},
+		Alerts: health.Checks{Resource: lifecycle.CheckNewVolumes},
 	}
 }

@@ -43,8 +43,8 @@ type hotAdd struct {
 	isSourceBlank bool
 	// failedPrimary names a node that uses the resource and could not add the volume.
 	failedPrimary string
-	// offlineSource names a node that may have made the volume UpToDate before it went offline.
-	offlineSource string
+	// absentSource may have made the volume UpToDate before it went offline or became inactive. It is usually nil.
+	absentSource *model.Resource
 	// unreachedPeer names a node to which a queued Primary is not connected.
 	unreachedPeer string
 	// lockedOut is a queued Secondary that is not connected to a node that has the volume, or nil.
@@ -88,6 +88,9 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 	if isDiskful && (startsUpToDate || v.HotAdd == model.HotAddInitialize) {
 		h.hasSource = true
 	}
+	if v.HotAdd == model.HotAddInitialize && (r.Inactive || !h.w.Online(r.Node)) {
+		h.absentSource = r
+	}
 	if desired.IsDown(r) {
 		return
 	}
@@ -100,9 +103,6 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 	isAttached := slices.Contains([]string{drbd.DiskInconsistent, drbd.DiskOutdated, drbd.DiskUpToDate}, vs.DiskState)
 	switch {
 	case !h.w.Online(r.Node):
-		if v.HotAdd == model.HotAddInitialize {
-			h.offlineSource = r.Node
-		}
 		return // it gets its turn when it returns
 	case r.Deleting != nil && v.HotAdd == model.HotAddQueued:
 		return // a deferred deletion creates no storage
@@ -152,9 +152,9 @@ func (h *hotAdd) blocker() (reason, fix string) {
 			"Stop using the resource there for a moment."
 	case h.vd.Initialized:
 		return "", ""
-	case h.offlineSource != "":
-		return "node '" + h.offlineSource + "' went offline while it was initializing the volume",
-			"Start that node. If it will never return, run 'node lost " + h.offlineSource + "'."
+	case h.absentSource != nil:
+		return "node '" + h.absentSource.Node + "' went out of service while it was initializing the volume",
+			replica.AdviceToResume(h.w, h.absentSource)
 	case h.failedPrimary != "":
 		return "node '" + h.failedPrimary + "' uses the resource, and could not add the volume",
 			"Fix the problem on that node; the volume is then added automatically."
