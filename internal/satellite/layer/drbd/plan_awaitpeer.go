@@ -46,6 +46,9 @@ func (p *planner) attachesUnconfirmedDisk(v Volume) bool {
 		return false
 	}
 	meta := p.o.Lower[v.Number].Meta
+	if p.w.Meta[v.Number].IsAdding && meta.Inconsistent {
+		return false // a blank volume that was withdrawn has no data that could be stale
+	}
 	return p.w.IsBehind || slices.ContainsFunc(p.w.AwaitPeers, func(id int) bool { return meta.Bitmap[id] == 0 })
 }
 

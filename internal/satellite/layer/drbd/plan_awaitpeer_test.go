@@ -38,3 +38,22 @@ func TestBitmapProvesNothingAgainstALoneDisk(t *testing.T) {
 		}
 	}
 }
+
+// A blank volume is attached for the second time after a withdrawal, while the other volumes keep running.
+func TestOnlyAnAddedVolumeWithDataAwaitsAPeer(t *testing.T) {
+	w := desiredWebResource()
+	w.AwaitPeers = []int{1}
+	meta := w.Meta[0]
+	meta.IsAdding = true
+	w.Meta[0] = meta
+	for _, hasData := range []bool{false, true} {
+		o := observedEmptyDisk()
+		setNewDisk(&o, func(l *drbdlayer.BackingDevice) {
+			l.Meta = drbdlayer.Metadata{Found: true, Inconsistent: !hasData, NodeID: 0, MaxPeers: 7}
+		})
+		o.File = renderConfig(t, w.Resource, w.Tools).Text
+		if out, err := drbdlayer.Plan(w, o); err != nil || out.AwaitsPeer != hasData {
+			t.Errorf("AwaitsPeer is %v, want %v (error: %v)", out.AwaitsPeer, hasData, err)
+		}
+	}
+}
