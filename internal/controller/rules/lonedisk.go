@@ -159,7 +159,8 @@ func isReplicatedAgain(w *model.World, lone *model.Resource) bool {
 		peer, exists := w.Resources.Get(lone.Definition, l.Peer)
 		isBehind := func(v model.Volume) bool {
 			own, _ := st.Volume(v.Number)
-			return !own.Deleted && replica.PeerVolume(l, v.Number).Disk != drbd.DiskUpToDate
+			hasContent := !own.Deleted && replica.HasContent(w, lone.Definition, v.Number)
+			return hasContent && replica.PeerVolume(l, v.Number).Disk != drbd.DiskUpToDate
 		}
 		if exists && replica.HasActiveDisk(peer) && !slices.ContainsFunc(lone.Volumes, isBehind) {
 			return true

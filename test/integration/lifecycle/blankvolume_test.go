@@ -166,3 +166,93 @@ func TestAbsentSourceDoesNotBlockTheOtherVolumes(t *testing.T) {
 		})
 	}
 }
+
+// TestWithdrawnVolumeIsNoLoneStart guards against a disk that awaits its failed peer because it has attached a blank
+// volume for the second time.
+func TestWithdrawnVolumeIsNoLoneStart(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		slow := stallNewVolume(t, c)
+		time.Sleep(40 * time.Second) // simulated time; n1 withdraws the volume
+		powerOff(c, slow)
+		time.Sleep(time.Minute) // simulated time
+		c.WriteData("n1", "new")
+		c.Must("PUT", "/v1/nodes/"+slow+"/evict", nil)
+		time.Sleep(2 * time.Minute) // simulated time
+		c.WriteData("n1", "newer")
+	})
+}
+
+// TestReplacementDoesNotLockOutTheSource checks a replica that is created while the source of a new volume is away.
+func TestReplacementDoesNotLockOutTheSource(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		stallInitialization(c)
+		powerOff(c, "n1")
+		c.Must("PUT", "/v1/nodes/n1/evict", nil)
+		c.Call("POST", dataPath+"/resources/n4/make-available", map[string]any{"diskful": true})
+		time.Sleep(5 * time.Minute) // simulated time
+		c.WriteData("n2", "new")
+		c.ExpectData("data", "new", "n2", "n4")
+		powerOn(c, "n1")
+		c.Must("PUT", "/v1/nodes/n1/restore", nil)
+		time.Sleep(5 * time.Minute) // simulated time
+		c.ExpectReads("new", "n2", "n4")
+		if err := c.Node("n4").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "added"); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// TestSourceStaysActiveUntilItsPeersReport checks the moment in which the source seems to be the only complete disk.
+func TestSourceStaysActiveUntilItsPeersReport(t *testing.T) {
+	withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+			return hookedHost{h.(*simhost.Process), func(ctx context.Context, _ hostio.Cmd) {
+				sleepUnlessCanceled(ctx, 200*time.Millisecond)
+			}}
+		}
+		c.Reboot("n2")
+		c.Reboot("n3")
+		stallInitialization(c)
+		for range 3000 {
+			if d, _ := c.World().Definitions.Get("data"); d.Volumes[1].Initialized {
+				break
+			}
+			time.Sleep(10 * time.Millisecond) // simulated time
+		}
+		c.Call("POST", dataPath+"/resources/n1/deactivate", nil)
+		time.Sleep(10 * time.Second) // simulated time
+		setActive(c, "deactivate", "n1")
+		c.WriteData("n2", "new")
+	})
+}
+
+// TestVolumeAddedDuringAFailure checks that an idle resource can still be opened. A node initializes a volume only
+// together with a peer.
+func TestVolumeAddedDuringAFailure(t *testing.T) {
+	for name, tt := range map[string]struct{ fail, repair func(*clustertest.Cluster) }{
+		"power failure": {
+			func(c *clustertest.Cluster) { c.PowerOff("n1") }, func(c *clustertest.Cluster) { c.PowerOn("n1") }},
+		"partition": {
+			func(c *clustertest.Cluster) { c.Network.Isolate("n1") },
+			func(c *clustertest.Cluster) { c.Network.HealAll() }},
+		"stopped satellite": {
+			func(c *clustertest.Cluster) { c.Node("n1").Stop() },
+			func(c *clustertest.Cluster) { c.Node("n1").Start(c.Logger()) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEachLayout(t, func(t *testing.T, c *clustertest.Cluster) {
+				tt.fail(c)
+				time.Sleep(time.Minute) // simulated time
+				c.Call("POST", dataPath+"/volume-definitions?wait=false",
+					v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+				time.Sleep(100 * time.Second) // simulated time
+				c.WriteData("n2", "new")
+				tt.repair(c)
+				time.Sleep(5 * time.Minute) // simulated time
+				c.ExpectReads("new", "n1", "n2")
+				expectNewVolumeWorks(t, c)
+				c.ExpectAlerts()
+			})
+		})
+	}
+}

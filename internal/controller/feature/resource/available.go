@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/sharedpool"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -211,7 +212,7 @@ func setInactive(tx *model.Tx, r *route.Request, inactive bool) ([]v1.ApiCallRc,
 			Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if inactive && res.DRBD != nil {
-		if err := checkNotInitializing(tx.World, d, res); err != nil {
+		if err := checkNotInitializing(tx.World, res); err != nil {
 			return nil, err
 		}
 		if err := checkVoteNotNeeded(tx, res, "Cannot deactivate resource '%s' on node '%s'."); err != nil {
@@ -246,19 +247,15 @@ func checkUsersKeepQuorum(w *model.World, res *model.Resource) error {
 		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
 }
 
-// checkNotInitializing keeps a disk active while it declares a new volume UpToDate. No other disk may do that in its
-// place, because it may already have succeeded. If its node is offline, the volume waits for it either way.
-func checkNotInitializing(w *model.World, d *model.Definition, res *model.Resource) error {
-	for _, v := range res.Volumes {
-		vd, _ := d.Volume(v.Number)
-		if v.HotAdd == model.HotAddInitialize && !vd.Initialized && vd.Deleting == nil && w.Online(res.Node) {
-			return apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
-				Because("the node is initializing volume %d, which the other nodes wait for", v.Number).
-				Fix("Try again in a moment. 'explain resource %s' shows the progress.", d.Name).
-				Ref("RscDfn", d.Name).Ref("Node", res.Node)
-		}
+func checkNotInitializing(w *model.World, res *model.Resource) error {
+	number, found := lifecycle.InitializingVolume(w, res)
+	if !found {
+		return nil
 	}
-	return nil
+	return apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", res.Definition, res.Node).
+		Because("the node is initializing volume %d, which the other nodes wait for", number).
+		Fix("Try again in a moment. 'explain resource %s' shows the progress.", res.Definition).
+		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
 }
 
 func isReceivingSnapshot(res *model.Resource) bool {

@@ -14,6 +14,9 @@ package lifecycle
 // Nodes with different volumes cannot connect, and each attempt blocks an attach for 30 seconds. So if the Primary has
 // lost a peer before its turn, all nodes give up the volume until that connection is back. A Secondary that has
 // lost such a peer gets its turn at once, because the attach that it would wait for cannot finish without it.
+//
+// A disk that has diskful peers takes step 3 only if a connected node has the volume too, and the volume then needs
+// quorum. A disk that is cut off from such nodes is not chosen. If all are, the nodes give up the volume as well.
 
 import (
 	"cmp"
@@ -39,8 +42,8 @@ type hotAdd struct {
 	disks, onlineDisks, votes int
 	// isBusy is set while a node is working on the volume, and hasSource once one is going to make it UpToDate.
 	isBusy, hasSource bool
-	// isSourceBlank is set if that node has tried in vain.
-	isSourceBlank bool
+	// blankSource is that node's replica if it has tried in vain, and otherwise nil.
+	blankSource *model.Resource
 	// failedPrimary names a node that uses the resource and could not add the volume.
 	failedPrimary string
 	// absentSource may have made the volume UpToDate before it went offline or became inactive. It is usually nil.
@@ -113,8 +116,8 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 		h.observeConnections(r)
 	case isAttached:
 		h.attached = append(h.attached, r)
-		if v.HotAdd == model.HotAddInitialize {
-			h.isSourceBlank = !h.vd.Initialized && vs.DiskState == drbd.DiskInconsistent
+		if v.HotAdd == model.HotAddInitialize && !h.vd.Initialized && vs.DiskState == drbd.DiskInconsistent {
+			h.blankSource = r
 		}
 	case st.Progress == model.ProgressWorking && (isDiskful || !isInDRBD):
 		h.isBusy = true
@@ -158,23 +161,31 @@ func (h *hotAdd) blocker() (reason, fix string) {
 	case h.failedPrimary != "":
 		return "node '" + h.failedPrimary + "' uses the resource, and could not add the volume",
 			"Fix the problem on that node; the volume is then added automatically."
-	case h.awaitsConnection():
+	case h.awaitsConnection() && h.unreachedPeer != "":
 		return "the node that uses the resource is not connected to node '" + h.unreachedPeer + "'",
 			"Repair the connection with the help of 'holdfast doctor'; the volume is then added automatically."
 	case !h.canReachQuorum():
 		return "too few diskful replicas can add the volume, which would suspend the I/O of the other volumes",
 			"Start, activate or repair the diskful replicas; the volume is then added automatically."
+	case h.awaitsConnection():
+		return "no diskful replica is connected to enough online nodes",
+			"Start the other nodes, or repair their connections; the volume is then added automatically."
 	}
 	return "", ""
 }
 
 // awaitsConnection reports whether the steps start over. They cannot once the volume may have data.
 func (h *hotAdd) awaitsConnection() bool {
-	return h.unreachedPeer != "" && (!h.hasSource || h.isSourceBlank)
+	return (h.unreachedPeer != "" || h.areAllDisksCutOff()) && (!h.hasSource || h.blankSource != nil)
 }
 
 func (h *hotAdd) canReachQuorum() bool {
 	pending := len(slices.DeleteFunc(slices.Clone(h.queued), membership.IsDiskless))
+	return len(h.attached)+pending > 0 && h.votes+pending >= h.neededVotes()
+}
+
+// neededVotes returns how many disks give the volume quorum. A tiebreaker can keep quorum, but not establish it.
+func (h *hotAdd) neededVotes() int {
 	quorum, _ := h.w.Prop(h.d, replica.KeyQuorum)
 	needed, _ := strconv.Atoi(quorum)
 	switch quorum {
@@ -183,7 +194,7 @@ func (h *hotAdd) canReachQuorum() bool {
 	case "all":
 		needed = h.disks
 	}
-	return len(h.attached)+pending > 0 && h.votes+pending >= needed
+	return needed
 }
 
 // advanceHotAdd takes the next step of a volume that is added to a running resource.
@@ -205,6 +216,7 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 			setStage(tx, r, vd.Number, "")
 		}
 	}
+	candidates := slices.DeleteFunc(slices.Clone(h.attached), h.isCutOff)
 	switch reason, _ := h.blocker(); {
 	case h.lockedOut != nil && reason == "" && !h.awaitsConnection():
 		setStage(tx, h.lockedOut, vd.Number, model.HotAddBlank)
@@ -212,8 +224,11 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 		return
 	case len(h.queued) > 0:
 		setStage(tx, h.queued[0], vd.Number, model.HotAddBlank)
-	case !h.hasSource:
-		setStage(tx, sourceAmong(tx.World, h.attached), vd.Number, model.HotAddInitialize)
+	case h.blankSource != nil && h.isCutOff(h.blankSource):
+		// Another disk is chosen only after this node has confirmed that it no longer tries.
+		setStage(tx, h.blankSource, vd.Number, model.HotAddBlank)
+	case !h.hasSource && len(candidates) > 0:
+		setStage(tx, sourceAmong(tx.World, candidates), vd.Number, model.HotAddInitialize)
 	}
 }
 
@@ -227,11 +242,6 @@ func requeueWithdrawn(tx *model.Tx, d *model.Definition, number int) {
 			setStage(tx, r, number, model.HotAddQueued)
 		}
 	}
-}
-
-// sourceAmong prefers a Primary, so that it does not become the target of a resync.
-func sourceAmong(w *model.World, disks []*model.Resource) *model.Resource {
-	return disks[max(0, slices.IndexFunc(disks, func(r *model.Resource) bool { return replica.IsInUse(w, r) }))]
 }
 
 // isStillBlank reports whether a node's last report is from before the volume was initialized.
