@@ -117,7 +117,7 @@ const (
 	// is damaged.
 	AlertBackup = "backup"
 	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated,
-	// that a copy is waiting for an offline node, or that a new volume cannot be added.
+	// a copy is waiting for an offline node, or a new volume cannot be added.
 	AlertOperation = "operation"
 	// AlertScrub means that a scrub has found different data, or has repaired a replica.
 	AlertScrub = "scrub"
