@@ -60,9 +60,10 @@ func (l *drbdLink) startDay0Sync(o *drbdLink, nr int) {
 }
 
 var (
-	dumpHeader = regexp.MustCompile(`max-peers (\d+);\s*node-id -1;\s*current-uuid 0x(\w+);\s*flags 0x00000091;`)
-	dumpPeer   = regexp.MustCompile(`peer\[(\d+)\] \{\s*bitmap-index (-?\d+);\s*bitmap-uuid 0x(\w+);[^}]*(\d);`)
-	dumpLayout = regexp.MustCompile(`(?s)la-size-sect (\d+);.*al-stripes (\d+);\s*al-stripe-size-4k (\d+);`)
+	dumpHeader  = regexp.MustCompile(`max-peers (\d+);\s*node-id -1;\s*current-uuid 0x(\w+);\s*flags 0x00000091;`)
+	dumpHistory = regexp.MustCompile(`history-uuids \{\n0x([0-9A-F]{16});`)
+	dumpPeer    = regexp.MustCompile(`peer\[(\d+)\] \{\s*bitmap-index (-?\d+);\s*bitmap-uuid 0x(\w+);[^}]*(\d);`)
+	dumpLayout  = regexp.MustCompile(`(?s)la-size-sect (\d+);.*al-stripes (\d+);\s*al-stripe-size-4k (\d+);`)
 )
 
 // restoreMD models restore-md for metadata that is UpToDate and was never attached. The model has no blocks, so it
@@ -88,6 +89,10 @@ func (d *DRBD) restoreMD(c hostio.Cmd, o options, dev *Device) hostio.Result {
 		if peer[4] == "1" {
 			md.Flagged[number(peer[1])] = true
 		}
+	}
+	if history := dumpHistory.FindStringSubmatch(string(text)); history != nil {
+		uuid, _ := strconv.ParseUint(history[1], 16, 64)
+		md.pushHistory(uuid)
 	}
 	writeMD(dev, md)
 	if md.AgreedKiB > 0 { // otherwise DRBD does not read the bitmap

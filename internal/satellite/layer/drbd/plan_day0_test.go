@@ -55,6 +55,22 @@ func TestDay0BitmapIsCompletedOrWithdrawn(t *testing.T) {
 	}
 }
 
+// The lab scenario replicated/stale-replica-alone shows how DRBD arrives at the source's identifiers.
+func TestPeerAtDay0StaysRelatedWithoutItsBitmapUUID(t *testing.T) {
+	const day0 = drbd.UUID(0xAA00)
+	dump := string(day0Start{day0: day0, layout: drbd.MetaLayout{Peers: 7}}.dump())
+	_, history, _ := strings.Cut(dump, "history-uuids {\n0x")
+	first, err := drbd.ParseUUID(history[:16])
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := drbd.GI{Current: 0xCC00, Bitmap: drbd.Day0BitmapUUID(day0), History: []drbd.UUID{first}}
+	got := drbd.Compare(drbd.Replica{Node: "a", GI: source}, drbd.Replica{Node: "b", GI: drbd.GI{Current: day0}})
+	if got.Relation == drbd.RelationUnrelated {
+		t.Error(got.Message)
+	}
+}
+
 func TestDay0SlotsExcludeOrdinaryPeers(t *testing.T) {
 	m := Metadata{MaxPeers: 4, slotOwners: map[int]int{0: 3, 2: 5}}
 	if got := m.day0Slots([]int{0, 5}); !slices.Equal(got, []int{1, 2, 3}) {

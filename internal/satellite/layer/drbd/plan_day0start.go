@@ -86,7 +86,10 @@ func (s day0Start) dump() []byte {
 		fmt.Fprintf(&b, "peer[%d] {\nbitmap-index %d;\nbitmap-uuid 0x%s;\nbitmap-dagtag 0x%016X;\nflags 0x%08x;\n}\n",
 			id, slices.Index(s.peers, id), uuid, 0, flags)
 	}
-	fmt.Fprintf(&b, "history-uuids {\n%s}\n", strings.Repeat("0x0000000000000000;\n", metadataEntries))
+	// After the first sync of a disk that was attached while connected, DRBD 9.3.5 can keep the bitmap UUID for that
+	// peer. The first new generation then leaves day0 in no entry that a handshake compares, and the peer would be
+	// rejected as unrelated. The history makes it the target of a full sync instead.
+	fmt.Fprintf(&b, "history-uuids {\n0x%s;\n%s}\n", s.day0, strings.Repeat("0x0000000000000000;\n", metadataEntries-1))
 	fmt.Fprintf(&b, "la-size-sect %d;\nbm-byte-per-bit %d;\ndevice-uuid 0x%016X;\nla-peer-max-bio-size 0;\n",
 		2*s.sizeKiB, s.layout.BitmapBlockKiB<<10, 0)
 	fmt.Fprintf(&b, "al-stripes %d;\nal-stripe-size-4k %d;\n", s.layout.ALStripes, s.layout.ALStripeSizeKiB/4)
