@@ -174,6 +174,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 	}
 	before := md.giLine(id, false)
 	words := strings.Split(o.args[5], ":")
+	history := slices.Concat(md.History, []uint64{0, 0})
 	for i, w := range words {
 		if w == "" {
 			continue
@@ -187,7 +188,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 		case i == 1:
 			md.Bitmap[id] = u
 		case i < 4:
-			md.pushHistory(u)
+			history[i-2] = u // set-gi overwrites the first two entries, also with zero
 		case i == 4:
 			md.Consistent = u == 1
 		case i == 5:
@@ -200,6 +201,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 			return notModeled(c, "set-gi with flags other than consistent, up-to-date, connected and full-sync")
 		}
 	}
+	md.History = slices.DeleteFunc(history, func(u uint64) bool { return u == 0 })
 	if !o.has("force") {
 		return fail(1, "Write new GI to disk?\nOperation canceled.")
 	}
